@@ -234,7 +234,7 @@ let modules: [Target] = [
     library(.apis, "EventsV2API", ["RetainedBuses", "ServiceHosting", "Subscribers"]),
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions", "Logs", "Mappings", "Sessions"]),
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
-    library(.apis, "IdentityAPI", ["ServiceHosting", "Sessions"]),
+    library(.apis, "IdentityAPI", ["IAM", "ServiceHosting", "Sessions"]),
     library(.apis, "InspectionAPI", ["Archiving", "EventsV2API", "Explain", "Functions"]),
     library(.apis, "KMSAPI", ["ServiceHosting"]),
     library(.apis, "LogsAPI", ["Logs", "ServiceHosting"]),

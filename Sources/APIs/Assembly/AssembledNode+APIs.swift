@@ -120,6 +120,7 @@ extension AssembledNode {
             router: node.router,
             issuer: node.sessions,
             webIdentities: node.webIdentities,
+            teams: node.teams,
             digest: environment.digest
         )
     }

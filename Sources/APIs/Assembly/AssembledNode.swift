@@ -13,6 +13,7 @@ import Functions
 import HTTPTargets
 import Health
 import IAM
+import IdentityAPI
 import Logs
 import Mappings
 import Metering
@@ -58,6 +59,7 @@ package final class AssembledNode {
     package let explainer: Explainer
     package let sessions: SessionIssuer
     package let webIdentities: WebIdentityVerifier
+    package let teams: TeamFinder
     package let usage: UsageMeter
     package let moves: AccountMoves
     package let quotaSources: QuotaSources = QuotaSources()
@@ -101,6 +103,7 @@ package final class AssembledNode {
         explainer = Explainer(router, pollers: pollers, health: health, describeCell: environment.describeCell)
         sessions = SessionIssuer(router)
         webIdentities = WebIdentityVerifier(router, port: environment.issuers, networks: networks)
+        teams = TeamFinder(iam)
         usage = UsageMeter(router)
         moves = AccountMoves(
             router,

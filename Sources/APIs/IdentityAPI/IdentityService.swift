@@ -25,6 +25,7 @@ public final class IdentityService: APIService, SessionAuthority {
     private let router: EventRouter
     private let issuer: SessionIssuer
     private let grant: SessionGrant
+    private let signIn: SignInRoute
     /// By access key id. Only genuine tokens enter, and one that is missing is verified again.
     private var cache: GenerationCache<String, Verified> = GenerationCache(limit: 16 << 20)
 
@@ -33,8 +34,10 @@ public final class IdentityService: APIService, SessionAuthority {
         router: EventRouter,
         issuer: SessionIssuer,
         webIdentities: WebIdentityVerifier,
+        teams: TeamFinder,
         digest: any SigV4Digest
     ) {
+        signIn = SignInRoute(provider: ConsoleProvider(webIdentities), teams: teams)
         self.router = router
         self.issuer = issuer
         grant = SessionGrant(router: router, issuer: issuer, webIdentities: webIdentities, digest: digest)
@@ -56,7 +59,9 @@ public final class IdentityService: APIService, SessionAuthority {
 
     /// The names and protocols of the service, without its operations.
     public static var outline: ServiceModel {
-        ServiceModel(name: "sts", protocols: protocols)
+        var model: ServiceModel = ServiceModel(name: "sts", protocols: protocols)
+        model.customRoutes = [SignInRoute.route(to: nil)]
+        return model
     }
 
     /// The service as data.
@@ -96,7 +101,9 @@ public final class IdentityService: APIService, SessionAuthority {
                 ]
             },
         ]
-        return Self.outline.serving(operations, decider: router.decider)
+        var model: ServiceModel = Self.outline.serving(operations, decider: router.decider)
+        model.customRoutes = [SignInRoute.route(to: signIn)]
+        return model
     }
 
     /// An operation that issues a session. ``SessionGrant`` asks about its actions, all with the same condition keys.

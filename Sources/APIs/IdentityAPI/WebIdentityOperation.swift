@@ -1,6 +1,8 @@
 import AWSWire
 import Authorization
 import EventModel
+import IAM
+import Router
 import SansIO
 import Sessions
 
@@ -37,7 +39,11 @@ struct WebIdentityOperation {
     private func assume(_ call: APICall, as identity: WebIdentity, respond: @escaping (APIResult) -> Void)
         throws(AWSError)
     {
-        let input = try Self.input(call.input, with: identity.claims)
+        var input = try Self.input(call.input, with: identity.claims)
+        // The audit log names the person by the session, so the caller must not choose that name.
+        if input["RoleArn"]?.string.flatMap(grant.router.decider.role).map({ Team.owns(role: $0.arn) }) == true {
+            input["RoleSessionName"] = .string(identity.person)
+        }
         var request = try SessionRequest(input, assumedBy: "\(identity.subject) of \(identity.providerARN)")
         request.claims.conditions = identity.sessionContext.flatMap { key, values in
             values.map { Tag(key: key, value: $0) }

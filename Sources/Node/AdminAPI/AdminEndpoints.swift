@@ -119,6 +119,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         routes.serve(\.usage, usage.answer)
         routes.serve(\.keepUsage, usage.keep)
         IAMEndpoints(node: node).serve(routes)
+        TeamEndpoints(node: node).serve(routes)
         MoveEndpoint(node: node).serve(routes)
         ArchiveEndpoints(node: node).serve(routes)
         ReplayEndpoint(node: node).serve(routes)

@@ -8,6 +8,7 @@ enum IssuerReader {
     /// Reads the entries. `checksFiles` is false for the cell's copy of the section, which another member may have submitted.
     static func read(_ root: ConfigurationReader, checksFiles: Bool) -> [IssuerSettings] {
         var urls: Set<String> = []
+        var hasConsole: Bool = false
         return root.list("issuers").compactMap { reader in
             defer { reader.finish() }
             var issuer = IssuerSettings(url: reader.string("url") ?? "")
@@ -15,7 +16,14 @@ enum IssuerReader {
             issuer.authorities = path("authorities", reader)
             issuer.tokenFile = path("tokenFile", reader)
             issuer.allowedNetworks = EndpointReader.allowedNetworks(reader)
-            if reader.has("keys"), ["allowedNetworks", "authorities", "tokenFile"].contains(where: reader.has) {
+            issuer.console = reader.nested("console").map { client($0, checksFiles: checksFiles) }
+            if issuer.console != nil, hasConsole {
+                reader.note("is set for two issuers, but the console has one provider", key: "console")
+            }
+            hasConsole = hasConsole || issuer.console != nil
+            if reader.has("keys"), issuer.console != nil {
+                reader.note("has keys, so nothing is fetched, but the console must call its provider: remove keys")
+            } else if reader.has("keys"), ["allowedNetworks", "authorities", "tokenFile"].contains(where: reader.has) {
                 reader.note("has keys, so nothing is fetched: remove allowedNetworks, authorities and tokenFile")
             } else if reader.has("tokenFile"), !reader.has("authorities") {
                 reader.miss(
@@ -31,6 +39,23 @@ enum IssuerReader {
             if !urls.insert(issuer.url).inserted { reader.note("is listed twice", at: reader.value("url"), key: "url") }
             return issuer
         }
+    }
+
+    private static func client(_ reader: ConfigurationReader, checksFiles: Bool) -> ConsoleClient {
+        defer { reader.finish() }
+        let id: String? = reader.string("clientId")
+        if let id, id.isEmpty || id.utf8.count > 255 || id.contains("${") {
+            reader.note("must have 1 to 255 characters, without ${", key: "clientId")
+        } else if !reader.has("clientId") {
+            reader.miss("clientId")
+        }
+        var client: ConsoleClient = ConsoleClient(id: id ?? "")
+        client.secretFile = path("clientSecretFile", reader)
+        client.scopes = reader.strings("scopes")
+        if checksFiles, let file = client.secretFile, access(file, R_OK) != 0 {
+            reader.note("names a file that cannot be read", key: "clientSecretFile")
+        }
+        return client
     }
 
     private static func keys(_ reader: ConfigurationReader) -> WebKeySet? {

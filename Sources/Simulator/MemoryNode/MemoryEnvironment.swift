@@ -93,6 +93,10 @@ package struct MemoryEnvironment: NodeEnvironment {
             completion(.failure(HTTPClientFailure(.handshake, "no issuer is simulated")))
         }
 
+        func readSecret(in file: String, completion: @escaping (Result<String, any Error>) -> Void) {
+            completion(.failure(HTTPClientFailure(.handshake, "no file is simulated")))
+        }
+
         func isSigned(_ token: WebToken, with key: WebKey) -> Bool { false }
     }
 }

@@ -6,8 +6,8 @@ import NodeSupport
 struct IAMCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "iam",
-        abstract: "Inspect the identities that tenants have created, and revoke their keys.",
-        subcommands: [List.self, Key.self]
+        abstract: "Let teams sign in, inspect the identities that tenants have created, and revoke their keys.",
+        subcommands: [TeamCommand.self, List.self, Key.self]
     )
 
     struct List: ScopedCommand {

@@ -39,6 +39,8 @@ import Testing
             "/tenants": #"{"account":"1","clientToken":"","name":"shop"}"#, "/tenants/remove": #"{"account":"1"}"#,
             "/tenants/quotas": #"{"account":"1","quotas":{"queues":2,"connections":null}}"#,
             "/tenants/suspend": #"{"account":"1","reason":"overdue"}"#, "/tenants/resume": #"{"account":"1"}"#,
+            "/teams/put": #"{"account":"1","name":"t","groups":["g"]}"#,
+            "/teams/remove": #"{"account":"1","name":"t"}"#,
             "/grants": #"{"accounts":["1"],"cell":"b"}"#,
             "/cell/members": #"{"add":{"name":"a","address":"h:1"}}"#, "/cell/hand-over": #"{"to":"a"}"#,
             "/cell/invitations": #"{"seconds":5,"node":"a"}"#, "/drain": drain, "/drain/node": drain,

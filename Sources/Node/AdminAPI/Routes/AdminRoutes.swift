@@ -106,6 +106,12 @@ package struct AdminRoutes: Sendable {
         .init("GET /iam/ACCOUNT", .viewer, audit: .never, summary: "List the IAM identities that a tenant has created")
     package let changeKey: Route<KeyInput, KeyView> =
         .init("POST /iam/keys", .operator, audit: .change, summary: "Activate, deactivate or delete a tenant's IAM key")
+    package let teams: Route<AccountID, TeamsView> =
+        .init("GET /teams/ACCOUNT", .viewer, audit: .never, summary: "List who may sign in to an account")
+    package let putTeam: Route<TeamInput, PutTeamView> =
+        .init("POST /teams/put", .operator, audit: .change, summary: "Let a team sign in to an account")
+    package let removeTeam: Route<TeamNameInput, TeamsView> =
+        .init("POST /teams/remove", .operator, audit: .change, summary: "Remove a team, and end its sessions")
     package let grant: Route<GrantInput, GrantView> = .init(
         "POST /grants",
         .operator,

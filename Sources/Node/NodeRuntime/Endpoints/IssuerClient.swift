@@ -48,6 +48,11 @@ final class IssuerClient: WebIdentityPort {
         client.send(request, timeout: Self.timeout, maximumResponseBytes: Self.maximumBytes, completion: completion)
     }
 
+    func readSecret(in file: String, completion: @escaping (Result<String, any Error>) -> Void) {
+        NIOThreadPool.singleton.runIfActive(eventLoop: shard) { try SecretFile(file).secret }
+            .assumeIsolated().whenComplete(completion)
+    }
+
     func isSigned(_ token: WebToken, with key: WebKey) -> Bool {
         let verifier: VerificationKey? =
             switch key {

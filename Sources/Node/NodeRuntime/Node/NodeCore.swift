@@ -14,6 +14,7 @@ import EventModel
 import Functions
 import Gateway
 import HTTPTargets
+import IdentityAPI
 import Logging
 import Metering
 import NIOCore
@@ -174,6 +175,9 @@ package final class NodeCore {
         store.refuseRow = { [weak encryption = router.encryption] in encryption?.refusal(ofDirect: $0) }
         router.ledger.capacity.connections = configuration.apiLimits.maximumConnections
         parts.outbound.services = ServiceDirectory(configuration.services)
+        if configuration.gateway != nil {
+            parts.teams.otherCells = { [weak cluster] in cluster?.accountsOfCoreCells ?? [] }
+        }
         apply(configuration)
         connectObservers()
         _ = admit(AccountTables(configuration.accounts, quotas: configuration.accountQuotas))

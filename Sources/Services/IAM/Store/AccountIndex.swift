@@ -7,6 +7,8 @@ package struct AccountIndex {
         case attachment(policyARN: String)
         case boundary(policyARN: String)
         case membership(groupID: String)
+        /// The identity is the role of a ``Team``.
+        case team
     }
 
     /// In the order of the lower-case names.
@@ -48,6 +50,7 @@ package struct AccountIndex {
     private static func references(of identity: IAMIdentity) -> [Reference] {
         var all = identity.attachedPolicies.map(Reference.attachment) + identity.groups.map(Reference.membership)
         if let boundary = identity.boundary { all.append(.boundary(policyARN: boundary)) }
+        if identity.isTeam { all.append(.team) }
         return all
     }
 }

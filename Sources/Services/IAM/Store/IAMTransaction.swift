@@ -20,6 +20,9 @@ package final class IAMTransaction {
     /// The policies that the change adds or alters.
     fileprivate var newPolicies: [NamedPolicy] = []
 
+    /// Whether the change may say who is in a ``Team``. Otherwise a tenant could put its role into everybody's menu.
+    var isByOperator: Bool = false
+
     fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
 
     package func newIdentity(_ kind: IAMIdentity.Kind, name: String, path: String) -> IAMIdentity {
@@ -37,6 +40,14 @@ package final class IAMTransaction {
 
     package func save(_ identity: IAMIdentity) throws(IAMError) {
         try requireStored(identity)
+        if identity.isTeam, !isByOperator,
+            store.identity(id: identity.id, in: account)?.trust?.text != identity.trust?.text
+        {
+            throw IAMError(
+                .unmodifiable,
+                "The path \(Team.path) is reserved for teams. Only the operator can say who may assume their roles."
+            )
+        }
         var identity = identity
         let (kind, limits) = (identity.kind, identity.kind.traits)
         if let other = store.identity(kind, named: identity.name, in: account), other.id != identity.id {

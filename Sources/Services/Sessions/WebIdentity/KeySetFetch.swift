@@ -18,22 +18,32 @@ struct KeySetFetch {
     let networks: NetworkAccess
 
     func run(completion: @escaping (Result<WebKeySet, Failure>) -> Void) {
-        let base = issuer.hasSuffix("/") ? issuer.dropLast() : issuer[...]
-        get("\(base)/.well-known/openid-configuration", "the discovery document") { result in
-            switch result.flatMap(keySetURL) {
+        discover { result in
+            switch result.flatMap({ Self.url("jwks_uri", in: $0) }) {
             case .failure(let failure): completion(.failure(failure))
             case .success(let url): get(url, "the key set") { completion($0.flatMap(Self.keySet)) }
             }
         }
     }
 
-    private func keySetURL(_ body: [UInt8]) -> Result<String, Failure> {
-        let document = JSONObject(untrusted: body, maximumDepth: 32)
-        guard let url = document?["jwks_uri"]?.string, url.utf8.count <= 2_048 else {
-            return .failure(Failure(reason: "the discovery document has no valid jwks_uri"))
+    func discover(completion: @escaping (Result<JSONObject, Failure>) -> Void) {
+        let base = issuer.hasSuffix("/") ? issuer.dropLast() : issuer[...]
+        get("\(base)/.well-known/openid-configuration", "the discovery document") { completion($0.flatMap(document)) }
+    }
+
+    private func document(_ body: [UInt8]) -> Result<JSONObject, Failure> {
+        let document: JSONObject = JSONObject(untrusted: body, maximumDepth: 32) ?? [:]
+        return Self.url("jwks_uri", in: document).flatMap { _ in
+            guard document["issuer"]?.string?.utf8.elementsEqual(issuer.utf8) == true else {
+                return .failure(Failure(reason: "the discovery document names another issuer"))
+            }
+            return .success(document)
         }
-        guard document?["issuer"]?.string?.utf8.elementsEqual(issuer.utf8) == true else {
-            return .failure(Failure(reason: "the discovery document names another issuer"))
+    }
+
+    private static func url(_ name: String, in document: JSONObject) -> Result<String, Failure> {
+        guard let url = document[name]?.string, url.utf8.count <= 2_048 else {
+            return .failure(Failure(reason: "the discovery document has no valid \(name)"))
         }
         return .success(url)
     }

@@ -21,7 +21,7 @@ package struct WebIdentity {
     ]
 
     /// The claims that become condition keys `ISSUER:CLAIM`.
-    package static let conditionClaims: [String] = ["sub", "aud", "oaud", "amr", "email"] + gitHubClaims
+    package static let conditionClaims: [String] = ["sub", "aud", "oaud", "amr", "email", "groups"] + gitHubClaims
 
     /// Checks the claims of a token whose signature is valid.
     init(_ claims: JSONObject, provider: IdentityProvider, now: Timestamp) throws(WebIdentityFailure) {
@@ -56,8 +56,19 @@ package struct WebIdentity {
     /// The condition keys for the trust policy.
     package var trustContext: ConditionValues {
         let isGitHub = prefix == Self.gitHub || prefix.hasPrefix(Self.gitHub + "/")
-        let names = ["email"] + (isGitHub ? Self.gitHubClaims : [])
+        let names = ["email", "groups"] + (isGitHub ? Self.gitHubClaims : [])
         return sessionContext + context("oaud", claim: "aud") + names.flatMap { context($0, claim: $0) }
+    }
+
+    /// The holder as the name of a session: the email address, unless the issuer has not verified it, or else the subject.
+    package var person: String {
+        let isUnverified: Bool = claims["email_verified"].map { $0 != .bool(true) && $0 != "true" } ?? false
+        let email: String = isUnverified ? "" : claims["email"]?.string ?? ""
+        let bytes: [UInt8] = (email.isEmpty ? subject : email).utf8.prefix(64).map { byte in
+            let isPlain: Bool = (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 0x20)
+            return isPlain || "_+=,.@".utf8.contains(byte) ? byte : UInt8(ascii: "-")
+        }
+        return String(decoding: bytes, as: UTF8.self) + (bytes.count < 2 ? "-" : "")
     }
 
     /// The values of a claim that is a text or a list of texts.

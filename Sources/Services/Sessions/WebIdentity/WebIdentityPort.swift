@@ -14,7 +14,21 @@ package struct IssuerSettings: Equatable, Sendable {
     /// Private networks in which those servers may be, beside the ones that are open to API destinations.
     package var allowedNetworks: [AddressRange] = []
 
+    /// Set for the one issuer through which people sign in to the console.
+    package var console: ConsoleClient?
+
     package init(url: String) { self.url = url }
+}
+
+/// The console as a client of an OpenID Connect provider.
+package struct ConsoleClient: Equatable, Sendable {
+    package var id: String
+    /// The file with the client's secret; nil for a public client.
+    package var secretFile: String?
+    /// The scopes beside `openid`. Without any, the provider's discovery document decides.
+    package var scopes: [String] = []
+
+    package init(id: String) { self.id = id }
 }
 
 /// The network and the cryptography that web identities need. It belongs to the shard.
@@ -27,6 +41,9 @@ package protocol WebIdentityPort: AnyObject {
         permit: NetworkPermit?,
         completion: @escaping (Result<HTTPResponse, HTTPClientFailure>) -> Void
     )
+
+    /// Reads a client's secret.
+    func readSecret(in file: String, completion: @escaping (Result<String, any Error>) -> Void)
 
     /// Whether a token was signed with a key.
     func isSigned(_ token: WebToken, with key: WebKey) -> Bool

@@ -15,8 +15,8 @@ package final class WebIdentityVerifier {
         didSet { if issuers != oldValue { cache = makeCache() } }
     }
 
-    private unowned let router: EventRouter
-    private let port: any WebIdentityPort
+    unowned let router: EventRouter
+    let port: any WebIdentityPort
     private let networks: NetworkAccess
     private lazy var cache: KeySetCache = makeCache()
     /// The client addresses of the open calls.
@@ -35,36 +35,48 @@ package final class WebIdentityVerifier {
         self.networks = networks
     }
 
-    package func verify(_ text: String, for account: AccountID, from address: String, completion: @escaping Completion)
-    {
+    /// `known` replaces the providers of the account.
+    package func verify(
+        _ text: String,
+        for account: AccountID,
+        from address: String,
+        by known: IdentityProvider? = nil,
+        completion: @escaping Completion
+    ) {
         let token: WebToken
         do throws(WebIdentityFailure) {
             token = try WebToken(parsing: text)
-            _ = try provider(of: token, in: account)
+            _ = try provider(of: token, in: account, known)
         } catch {
             return completion(.failure(error))
         }
         guard begin(account, address) else { return completion(.failure(.throttled)) }
         let check: KeySetCache.Completion = { [weak self] keys in
-            self?.router.clock.yield(for: .account(account), as: "AssumeRoleWithWebIdentity") { [weak self] in
+            let owner: WorkOwner = known == nil ? .account(account) : .node
+            self?.router.clock.yield(for: owner, as: "AssumeRoleWithWebIdentity") { [weak self] in
                 guard let self else { return }
                 end(account, address)
-                completion(Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, keys) })
+                completion(
+                    Result { () throws(WebIdentityFailure) in try identity(of: token, in: account, known, keys) }
+                )
             }
         }
         let settings = issuers.first { $0.url == token.issuer }
         if let keys = settings?.keys { return check(.success(keys)) }
-        let fetch = KeySetFetch(
-            issuer: token.issuer,
-            account: account,
-            settings: settings,
-            port: port,
-            networks: networks
-        )
-        cache.keys(for: token, using: fetch, completion: check)
+        cache.keys(for: token, using: fetch(from: token.issuer, settings, for: account), completion: check)
     }
 
-    private func provider(of token: WebToken, in account: AccountID) throws(WebIdentityFailure) -> IdentityProvider {
+    func fetch(from issuer: String, _ settings: IssuerSettings?, for account: AccountID) -> KeySetFetch {
+        KeySetFetch(issuer: issuer, account: account, settings: settings, port: port, networks: networks)
+    }
+
+    private func provider(of token: WebToken, in account: AccountID, _ known: IdentityProvider?)
+        throws(WebIdentityFailure) -> IdentityProvider
+    {
+        if let known {
+            guard known.issuer == token.issuer else { throw .invalid("The token names another issuer.") }
+            return known
+        }
         guard let provider = router.decider.identityProvider(issuer: token.issuer, of: account) else {
             throw .invalid("No OpenIDConnect provider found in your account for \(token.issuer)")
         }
@@ -74,6 +86,7 @@ package final class WebIdentityVerifier {
     private func identity(
         of token: WebToken,
         in account: AccountID,
+        _ known: IdentityProvider?,
         _ keys: Result<WebKeySet, KeySetFetch.Failure>
     ) throws(WebIdentityFailure) -> WebIdentity {
         let missing = "Couldn't retrieve verification key from your identity provider"
@@ -84,10 +97,10 @@ package final class WebIdentityVerifier {
             throw .invalid("The token's signature is not valid.")
         }
         // The provider may have changed while the keys were fetched.
-        return try WebIdentity(token.claims, provider: try provider(of: token, in: account), now: router.now)
+        return try WebIdentity(token.claims, provider: try provider(of: token, in: account, known), now: router.now)
     }
 
-    private func begin(_ account: AccountID, _ address: String) -> Bool {
+    func begin(_ account: AccountID, _ address: String) -> Bool {
         let addresses = open[account] ?? []
         let limit = openCount < Self.maximumOpen ? Self.maximumPerAccount : Self.reservedPerAccount
         guard addresses.count < limit, addresses.count(where: { $0 == address }) < Self.maximumPerAddress else {
@@ -98,7 +111,7 @@ package final class WebIdentityVerifier {
         return true
     }
 
-    private func end(_ account: AccountID, _ address: String) {
+    func end(_ account: AccountID, _ address: String) {
         if let index = open[account]?.firstIndex(of: address) { open[account]?.remove(at: index) }
         if open[account]?.isEmpty == true { open[account] = nil }
         openCount -= 1

@@ -45,6 +45,10 @@ import Testing
             shard.post { completion(.success(response)) }
         }
 
+        func readSecret(in file: String, completion: @escaping (Result<String, any Error>) -> Void) {
+            Issue.record("a web identity needs no secret")
+        }
+
         func isSigned(_ token: WebToken, with key: WebKey) -> Bool { true }
 
         func begin(_ key: String, from address: String = "a", then: @escaping WebIdentityVerifier.Completion) {
