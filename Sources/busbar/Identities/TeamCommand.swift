@@ -1,7 +1,6 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
-import JSONRecords
 import NodeSupport
 
 struct TeamCommand: AsyncParsableCommand {
@@ -64,7 +63,7 @@ struct TeamCommand: AsyncParsableCommand {
                         + "functions need roles that exist. Placeholder roles that are in use keep working."
                 )
             }
-            guard !json else { return print(String(decoding: view.jsonBytes, as: UTF8.self)) }
+            guard !json else { return CommandOutput.show(view.json, as: [], isJSON: true) }
             print("The team \(name) can sign in to account \(account), with \(view.team.access) access.")
             for line in TextTable.lines([["role", view.team.role], ["people", TeamCommand.people(of: view.team)]]) {
                 print(line)
@@ -89,7 +88,7 @@ struct TeamCommand: AsyncParsableCommand {
 
         func run() async throws {
             let view: TeamsView = try node.client().call(\.teams, AccountID.argument(account))
-            guard !json else { return print(String(decoding: view.jsonBytes, as: UTF8.self)) }
+            guard !json else { return CommandOutput.show(view.json, as: [], isJSON: true) }
             guard !view.teams.isEmpty else { return print("Account \(account) has no teams.") }
             let rows: [[String]] = view.teams.map {
                 [$0.name, $0.access, "\($0.sessionSeconds / 60) min", TeamCommand.people(of: $0)]
@@ -125,7 +124,7 @@ struct TeamCommand: AsyncParsableCommand {
                 \.removeTeam,
                 .with { ($0.account, $0.name) = (account, name) }
             )
-            guard !json else { return print(String(decoding: view.jsonBytes, as: UTF8.self)) }
+            guard !json else { return CommandOutput.show(view.json, as: [], isJSON: true) }
             print("The team \(name) is removed from account \(account), and its sessions have ended.")
         }
     }
