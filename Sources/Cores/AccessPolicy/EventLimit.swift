@@ -49,11 +49,13 @@ package struct EventLimit: Sendable, Hashable {
     package private(set) var fields: Fields?
     /// Why the statement cannot be applied. It then withholds every event.
     package private(set) var fault: String?
-    /// Whether the statement also tests the source or the detail type.
-    package let dependsOnKind: Bool
+    /// The statement, if it also tests the source or the detail type. Limits on different kinds are not equal.
+    private let kindStatement: PolicyStatement?
+
+    package var dependsOnKind: Bool { kindStatement != nil }
 
     fileprivate init(_ statement: PolicyStatement, hasVariables: Bool) {
-        dependsOnKind = statement.uses(.source) || statement.uses(.detailType)
+        kindStatement = statement.uses(.source) || statement.uses(.detailType) ? statement : nil
         for condition in statement.conditions where ConditionKey(condition.key).limitsEvents && fault == nil {
             fault = add(condition, hasVariables: hasVariables)
         }
