@@ -17,6 +17,14 @@ extension CellStateEndpoints: TenantKeeper {
         withState({ try $0.apply(change) }, then: { completion($0.mapError(Self.refusal)) })
     }
 
+    func change<Value: Sendable>(
+        by author: String,
+        _ body: @escaping @Sendable (inout TenantBook) throws -> Value,
+        completion: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        withState({ try $0.change(by: author, body) }, then: { completion($0.mapError(Self.refusal)) })
+    }
+
     /// Whatever the rules have not refused may succeed later, or with the next leader.
     private static func refusal(_ error: any Error) -> any Error {
         error is IdentityFile.Failure ? error : AdminRefusal("\(error); repeat the request", status: 503)

@@ -11,9 +11,28 @@ package struct TenantBook: Sendable {
     /// The configuration file.
     let path: String
     let configuration: NodeConfiguration
-    /// The accounts of the configuration.
-    let declared: [NodeConfiguration.Account]
-    var file: IdentityFile
+    /// The accounts of the configuration. Their keys have digests in place of secrets.
+    package var declared: [NodeConfiguration.Account]
+    /// What commands and the identity file have made.
+    package var file: IdentityFile
+    /// The IDs of the keys in ``declared`` that a command has deactivated.
+    package var inactive: Set<String> = []
+    /// The digests of deleted secrets, by account. They can only be added.
+    package var deletedSecrets: [String: Set<String>] = [:]
+    /// The accounts that this change removes because they have moved. Their keys may come back with a move.
+    package var departed: Set<String> = []
+    var sealing: SealingKey?
+
+    package func sealingKey() throws -> SealingKey {
+        guard let sealing else {
+            throw Failure(
+                description:
+                    "\(configuration.node) has no sealing key: give all members the section `identities`, "
+                    + "with the same key"
+            )
+        }
+        return sealing
+    }
 
     /// All tenants, in order.
     package var tenants: [TenantFiles.Tenant] { tenants { _ in true } }
@@ -200,32 +219,5 @@ extension IdentityFile.Organization {
         OrganizationAdvice.all(on: OrganizationPlace(id: id, paths: paths)).map {
             "The organization may be mistyped: \($0)."
         }
-    }
-}
-
-extension TenantBook {
-    /// The accounts of a node that has no files.
-    package init(fixed configuration: NodeConfiguration) {
-        self.init(
-            path: "this node",
-            configuration: configuration,
-            declared: configuration.accounts,
-            file: IdentityFile()
-        )
-    }
-
-    /// Reads the files of a single node, which may have no identity file.
-    package init(reading path: String) throws {
-        let environment: [String: String] = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: path)
-        try self.init(path, ConfigurationFile.parse(ConfigurationFile.text(path), file: path, environment: environment))
-    }
-
-    /// Reads the identity file of a configuration, if there is one.
-    init(_ path: String, _ configuration: NodeConfiguration) throws {
-        var file: IdentityFile = IdentityFile()
-        if let identities = configuration.identities?.file, FileManager.default.fileExists(atPath: identities) {
-            file = try IdentityFile.load(identities)
-        }
-        self.init(path: path, configuration: configuration, declared: configuration.accounts, file: file)
     }
 }

@@ -44,7 +44,7 @@ package struct TenantFiles {
     /// The configuration, without the accounts of the identity file.
     package let configuration: NodeConfiguration
     package let identities: NodeConfiguration.Identities
-    private let environment: [String: String]
+    let environment: [String: String]
 
     /// Reads a configuration file.
     ///
@@ -158,21 +158,6 @@ package struct TenantFiles {
         return try edit { try $0.apply(change, sealing: sealingKey, covers: covers) }
     }
 
-    /// Decides on what the identity file has while it is locked.
-    private func edit<Value>(_ change: (inout TenantBook) throws -> Value) throws -> Value {
-        try IdentityFile.edit(identities.file) { file in
-            var book: TenantBook = TenantBook(
-                path: path,
-                configuration: configuration,
-                declared: configuration.accounts,
-                file: file
-            )
-            let value: Value = try change(&book)
-            file = book.file
-            return value
-        }
-    }
-
     static func lackOfCoverage(_ account: AccountID, _ cluster: NodeConfiguration.Cluster) -> Failure {
         guard cluster.peers.registrar != nil else { return Failure(description: adviceOnCertificate(account, cluster)) }
         // The report of a removal can end the grant that an addition has just renewed.
@@ -191,23 +176,6 @@ package struct TenantFiles {
             docs/operations/encryption.md#certificates describes both.
             """
     }
-
-    /// Creates the identity file and the sealing key if they are missing. They get the owner of the files that the node alone
-    /// can read, so that the node can read them when root has created them.
-    private func makeFiles() throws {
-        let files = FileManager.default
-        if !files.fileExists(atPath: identities.file) {
-            let keys = configuration.listeners.compactMap(\.tls?.privateKeyFile) + [configuration.cluster?.peers.key]
-            let owned = [configuration.dataDirectory] + keys.compactMap { $0 }
-            try IdentityFile.edit(identities.file, ownerOf: owned.first(where: files.fileExists)) { _ in }
-        }
-        if let key = identities.sealingKeyFile, !files.fileExists(atPath: key) {
-            try IdentityFile.makeSealingKey(key, for: identities.file)
-        }
-    }
-
-    /// The tenants that the files have now.
-    package func book() throws -> TenantBook { try TenantBook(path, configuration) }
 
     /// All tenants, in order.
     package func tenants() throws -> [Tenant] { try book().tenants }

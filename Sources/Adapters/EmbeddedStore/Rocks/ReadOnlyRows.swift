@@ -6,6 +6,13 @@ import StorePorts
 package enum ReadOnlyRows {
     /// A configuration entry; nil if the store does not have it.
     package static func configuration(_ key: String, in directory: String) throws(StoreError) -> ConfigurationEntry? {
+        try configuration(prefixes: [key], in: directory).first { $0.key == key }
+    }
+
+    /// The configuration entries whose keys begin with one of the prefixes, all as of one moment.
+    package static func configuration(prefixes: [String], in directory: String) throws(StoreError)
+        -> [ConfigurationEntry]
+    {
         let rocks = directory + "/rocksdb"
         let (options, reading) = (rocksdb_options_create(), rocksdb_readoptions_create())
         let names = [RowFamily.count, .configuration].map { strdup($0.name) }
@@ -32,11 +39,24 @@ package enum ReadOnlyRows {
             for handle in handles { rocksdb_column_family_handle_destroy(handle) }
             rocksdb_close(database)
         }
-        var count = 0
-        let value = rocksdb_get_cf(database, reading, handles[1], key, key.utf8.count, &count, &message)
-        if let error = RocksDatabase.takeError(message, "cannot read \(rocks)") { throw error }
-        guard let value else { return nil }
-        defer { rocksdb_free(value) }
-        return try RocksDatabase.entry(key, UnsafeRawBufferPointer(start: value, count: count))
+        let iterator: OpaquePointer? = rocksdb_create_iterator_cf(database, reading, handles[1])
+        defer { rocksdb_iter_destroy(iterator) }
+        var entries: [ConfigurationEntry] = []
+        for prefix in prefixes {
+            rocksdb_iter_seek(iterator, prefix, prefix.utf8.count)
+            while rocksdb_iter_valid(iterator) != 0 {
+                var count: Int = 0
+                let start: UnsafePointer<CChar>? = rocksdb_iter_key(iterator, &count)
+                let bytes: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: start, count: count)
+                guard bytes.starts(with: prefix.utf8) else { break }
+                let key: String = String(decoding: bytes, as: UTF8.self)
+                let value: UnsafePointer<CChar>? = rocksdb_iter_value(iterator, &count)
+                entries.append(try RocksDatabase.entry(key, UnsafeRawBufferPointer(start: value, count: count)))
+                rocksdb_iter_next(iterator)
+            }
+            rocksdb_iter_get_error(iterator, &message)
+            if let error = RocksDatabase.takeError(message, "cannot read \(rocks)") { throw error }
+        }
+        return entries
     }
 }

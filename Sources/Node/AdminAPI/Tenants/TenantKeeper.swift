@@ -7,6 +7,12 @@ package protocol TenantKeeper: AnyObject {
     func readTenants(completion: @escaping (Result<TenantBook, any Error>) -> Void)
     /// Completes when the change is durable, and the node has been given it. An ``IdentityFile/Failure`` is final.
     func apply(_ change: TenantChange, completion: @escaping (Result<TenantOutcome, any Error>) -> Void)
+    /// The same for any change. `body` runs beside the shard, and `author` is for the history.
+    func change<Value: Sendable>(
+        by author: String,
+        _ body: @escaping @Sendable (inout TenantBook) throws -> Value,
+        completion: @escaping (Result<Value, any Error>) -> Void
+    )
 }
 
 /// Keeps the tenants of a single node in its identity file, under the lock that commands take too.
@@ -68,6 +74,21 @@ final class SingleNodeTenants: TenantKeeper {
             } catch {
                 completion(.failure(error))
             }
+        }
+    }
+
+    func change<Value: Sendable>(
+        by author: String,
+        _ body: @escaping @Sendable (inout TenantBook) throws -> Value,
+        completion: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        guard let file, let reload = reloads.start else {
+            return completion(.failure(AdminRefusal("the node cannot change identities now", status: 503)))
+        }
+        side.run {
+            Result { try TenantFiles(file).edit(body) }
+        } then: { result in
+            if !reload({ _ in completion(result) }) { completion(.failure(ReloadEndpoint.busy)) }
         }
     }
 

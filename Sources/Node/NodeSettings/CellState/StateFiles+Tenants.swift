@@ -1,10 +1,10 @@
 import EventModel
 import Replication
 
-/// The state that a ``TenantChange`` leads to.
-package struct TenantDraft {
+/// The state that a command leads to.
+package struct TenantDraft<Value> {
     package let state: CellState
-    package let outcome: TenantOutcome
+    package let outcome: Value
 }
 
 /// A leader changes tenants in the cell state, and its files follow. An edit of its file could outlive a failover, and later undo what
@@ -15,15 +15,24 @@ extension StateFiles {
             path: file,
             configuration: configuration,
             declared: try DeclaredEntries.decode(state.entries),
-            file: try IdentityFile(entries: state.entries)
+            file: try IdentityFile(entries: state.entries),
+            sealing: secrets.identityKey
         )
     }
 
     /// `covers` tells whether the leader's certificate covers an account.
-    package func draft(_ change: TenantChange, on state: CellState, covers: (AccountID) -> Bool) throws -> TenantDraft {
+    package func draft(_ change: TenantChange, on state: CellState, covers: (AccountID) -> Bool) throws -> TenantDraft<
+        TenantOutcome
+    > {
+        try draft(on: state) { book in try book.apply(change, covers: covers) }
+    }
+
+    package func draft<Value>(on state: CellState, _ change: (inout TenantBook) throws -> Value) throws -> TenantDraft<
+        Value
+    > {
         var book: TenantBook = try tenants(in: state)
         let former: [String: String] = try book.file.entries()
-        let outcome: TenantOutcome = try book.apply(change, sealing: sealingKey, covers: covers)
+        let outcome: Value = try change(&book)
         let entries: [String: String] = try book.file.entries()
         let edits: [StateEdit] = former.keysDiffering(from: entries).map { StateEdit(key: $0, value: entries[$0]) }
         guard !edits.isEmpty else { return TenantDraft(state: state, outcome: outcome) }
@@ -31,16 +40,6 @@ extension StateFiles {
         let stale: [String] = next.apply(edits + [.newIdentityVersion])
         assert(stale.isEmpty, "an edit without a revision is never stale")
         return TenantDraft(state: next, outcome: outcome)
-    }
-
-    private func sealingKey() throws -> SealingKey {
-        guard let key = secrets.identityKey else {
-            throw IdentityFile.Failure(
-                description: "\(configuration.node) has no sealing key: give all members the section `identities`, "
-                    + "with the same key"
-            )
-        }
-        return key
     }
 
     /// What the identity file had before these edits of accounts.
