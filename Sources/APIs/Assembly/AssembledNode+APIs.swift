@@ -11,6 +11,7 @@ import IdentityAPI
 import InspectionAPI
 import KMSAPI
 import LogsAPI
+import Metering
 import PipesAPI
 import QueuesAPI
 import Router
@@ -110,6 +111,7 @@ extension AssembledNode {
             functions: node.functions,
             retained: retainedScope(node, environment),
             zones: environment.zones,
+            accountName: node.usage.name(of:),
             front: node.front
         )
     }

@@ -13,16 +13,20 @@ extension InspectionService {
         "iam": "iam:GetRolePolicy",
     ]
 
-    var linkOperation: DeclaredOperation {
-        let rule = Resolver(["rule"], name: Self.ruleName) { [router] name, call in
+    /// A rule on a bus of the caller's account, by the fields `bus` and `rule`.
+    var ownRule: Resolver<RuleAddress> {
+        Resolver(["rule"], name: Self.ruleName) { [router] name, call in
             let bus = BusAddress(region: call.region, account: call.caller.account, name: name.bus)
             return router.resources.rule(name.rule, on: bus, caller: call.caller.account)
         }
+    }
+
+    var linkOperation: DeclaredOperation {
         let readers: [DeclaredAction] = [
             .queue("GetQueueAttributes"), .describeBus, .init("lambda:GetPolicy", on: ["function"]),
             .init("iam:GetRolePolicy", on: ["role"]),
         ]
-        return operation("GetLinkPolicy", on: rule, fields: ["bus", "rule", "target"], asking: readers)
+        return operation("GetLinkPolicy", on: ownRule, fields: ["bus", "rule", "target"], asking: readers)
             .requiring("events:ListTargetsByRule", on: "rule") { $0.resource }.run(getLinkPolicy)
     }
 

@@ -46,7 +46,9 @@ extension InspectionService {
                     let health: TargetStatus? = healthName(of: $0).flatMap(explainer.health.subscriberStatus)
                     return .object(describe($0, health, of: rule, on: bus, work: request.call.work))
                 }
-                return ["rule": .string(request.resource.arn), "targets": .array(targets)]
+                var output: JSONObject = ["rule": .string(request.resource.arn), "targets": .array(targets)]
+                output.put("pattern", rule.pattern)
+                return output
             },
         ]
     }

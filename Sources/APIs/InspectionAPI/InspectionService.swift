@@ -5,6 +5,7 @@ import EventModel
 import EventsV2API
 import Explain
 import Functions
+import PeerProtocol
 import Queues
 import Router
 import Schedules
@@ -28,6 +29,8 @@ package final class InspectionService: APIService {
     let functions: FunctionCatalog
     let retained: RetainedScope
     let zones: any TimeZones
+    /// The name that the operator has given an account of this cell.
+    let accountName: (AccountID) -> String?
     /// Serves this service, and those to which it sends letters.
     unowned let front: APIFront
 
@@ -38,12 +41,18 @@ package final class InspectionService: APIService {
         functions: FunctionCatalog,
         retained: RetainedScope,
         zones: any TimeZones,
+        accountName: @escaping (AccountID) -> String?,
         front: APIFront
     ) {
+        self.accountName = accountName
         self.front = front
         self.functions = functions
         self.retained = retained
         (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
+        router.calls.register(AccountNames.method) { [weak self] call, respond in
+            guard let self else { return respond(.unavailable("The node is stopping.")) }
+            AccountNames(service: self).respond(to: call, respond: respond)
+        }
     }
 
     package var model: ServiceModel {
@@ -54,6 +63,7 @@ package final class InspectionService: APIService {
             subscriptionOperations, subscriptionLetterOperations, [pastEventsOperation],
             RetainedBusViews(service: self).all, SubscriberViews(service: self).all,
             [RetainedTail(service: self).operation],
+            SubscriptionViews(service: self).all, [AccountNames(service: self).operation],
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)
     }

@@ -49,28 +49,17 @@ package struct LetterSender {
         }
         // The rates count each letter, but a page is one call in flight.
         usage.endCall()
-        let call: APICall = call(input, in: queue?.region ?? origin.region, work: usage.work.budget())
+        let call: APICall = front.call(
+            like: origin,
+            input,
+            in: queue?.region ?? origin.region,
+            work: usage.work.budget()
+        )
         call.refusesDiscard = true
         if let attributes = letter.event.flatMap({ CloudEventField.attributes(in: $0[...]) }) {
             call.cloudAttributes = [attributes]
         }
         operation.run(call) { finish(Self.outcome(of: $0, throttling: model.throttling)) }
-    }
-
-    private func call(_ input: JSONObject, in region: String, work: WorkBudget) -> APICall {
-        APICall(
-            caller: origin.caller.named(in: region),
-            region: region,
-            requestID: EventID.make(using: &front.generator),
-            now: front.clock.now,
-            input: input,
-            endpoint: origin.endpoint,
-            work: work,
-            sourceAddress: origin.sourceAddress,
-            isSecure: origin.isSecure,
-            userAgent: origin.userAgent,
-            referer: origin.referer
-        )
     }
 
     /// Only throttling is tried again. After any other failure, the destination may have a copy.
@@ -83,5 +72,24 @@ package struct LetterSender {
             let reason: String = entry["ErrorMessage"]?.string ?? "the destination did not confirm the letter"
             return entry["ErrorCode"] == "ThrottlingException" ? .later(reason) : .refused(reason)
         }
+    }
+}
+
+extension APIFront {
+    /// A further call by the caller of `origin`, from the same place.
+    func call(like origin: APICall, _ input: JSONObject, in region: String, work: WorkBudget) -> APICall {
+        APICall(
+            caller: origin.caller.named(in: region),
+            region: region,
+            requestID: EventID.make(using: &generator),
+            now: clock.now,
+            input: input,
+            endpoint: origin.endpoint,
+            work: work,
+            sourceAddress: origin.sourceAddress,
+            isSecure: origin.isSecure,
+            userAgent: origin.userAgent,
+            referer: origin.referer
+        )
     }
 }

@@ -35,7 +35,13 @@ extension InspectionService {
         }
         explainer.overview(of: account) { [self] overview in
             router.metrics.activity(of: account, region: call.region, bus: bus, limit: limit) { [self] activity in
-                let map = TenantMap(access: access(of: request), bus: bus, overview: overview, activity: activity)
+                let map = TenantMap(
+                    access: access(of: request),
+                    bus: bus,
+                    overview: overview,
+                    activity: activity,
+                    bindings: router.context.roleBindings.all(of: account)
+                )
                 map.write(limit: limit) { respond(.success($0)) }
             }
         }
@@ -52,8 +58,10 @@ private struct TenantMap {
     let bus: String?
     let overview: Overview
     let activity: RuleActivity
+    let bindings: [RoleBinding]
 
     private static let maximumBuses: Int = 100
+    private static let maximumSubscriptions: Int = 5
     private static let maximumPaused: Int = 100
     private var router: EventRouter { access.router }
     private var state: CatalogState { router.catalog.state }
@@ -217,9 +225,18 @@ private struct TenantMap {
         object["arn"] = .string(bus.arn)
         object["rules"] = .integer(state.ruleCount(on: bus))
         object["unmatched"] = .integer(book.unmatched)
+        object["subscriptions"] = .array(subscriptions(to: bus).map(JSONValue.string))
         let resource = router.resources.bus(bus).resource
         if access.allows("events:DescribeEventBus", on: resource) { object.put("policy", resource.policy) }
         return .object(object)
+    }
+
+    /// The first rules of other accounts that send to a bus with a role of this one.
+    private func subscriptions(to bus: BusAddress) -> [String] {
+        let arn: String = bus.arn
+        return bindings.filter { $0.bus == arn }.prefix(Self.maximumSubscriptions).map(\.rule).filter {
+            access.allows("events:DescribeRule", on: access.resource($0).forIdentityPolicies(of: account))
+        }
     }
 
     private func json(of name: String, on bus: BusAddress) -> JSONValue? {
@@ -227,6 +244,7 @@ private struct TenantMap {
         let targets = showsTargets(of: bus.ruleARN(name)) ? rule.targets : []
         return .object([
             "name": .string(name), "bus": .string(bus.name), "arn": .string(bus.ruleARN(name)),
+            "createdBy": .string(rule.createdBy.description),
             "isEnabled": .bool(rule.state != .disabled), "matched": .integer(activity.matches(of: name, on: bus)),
             "targets": .array(targets.map { .object(["id": .string($0.id), "arn": .string($0.arn)]) }),
         ])

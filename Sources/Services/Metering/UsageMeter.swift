@@ -49,6 +49,8 @@ package final class UsageMeter {
         }
     }
 
+    package func name(of account: AccountID) -> String? { names[account] }
+
     /// Reads a page. The first page saves all that has been counted, so that no crash takes back what a report has shown.
     package func read(_ query: UsageQuery, completion: @escaping StoreCompletion<UsagePage>) {
         guard jobs.count < Self.maximumWaitingJobs else {

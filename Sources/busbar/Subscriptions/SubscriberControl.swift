@@ -20,10 +20,6 @@ struct SubscriberControl {
         return .string(arn.description)
     }
 
-    func status() throws -> JSONObject {
-        try home.caller.call(.inspect, "GetSubscriberStatus", ["subscriber": try existing()])
-    }
-
     func pause() throws {
         try home.change(.eventsV2, "UpdateSubscriber", ["SubscriberArn": try existing(), "State": "STOPPED"])
         home.conclude(

@@ -50,17 +50,4 @@ extension SubscriptionCalls {
             }
         }
     }
-
-    /// The status of each subscriber of this account. Of one that the caller may only list, it has only the ARNs.
-    func statuses() throws(CallFailure) -> [JSONObject] {
-        var statuses: [JSONObject] = []
-        for found in try ownSubscribers() {
-            let input: JSONObject = ["subscriber": .string(found.arn.description)]
-            do { if let status = try read(.inspect, "GetSubscriberStatus", input) { statuses.append(status) } } catch {
-                guard error.isUnavailable else { throw error }
-                statuses.append(input.adding(["bus": .string(found.bus)]))
-            }
-        }
-        return statuses
-    }
 }

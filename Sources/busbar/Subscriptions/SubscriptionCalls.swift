@@ -39,6 +39,8 @@ struct SubscriptionFailure: MultilineError, CustomStringConvertible {
 
     init(_ lines: String...) { self.lines = lines }
 
+    init(lines: [String]) { self.lines = lines }
+
     var description: String { lines.joined(separator: " ") }
 }
 

@@ -56,38 +56,35 @@ struct SubscriptionCommand: ParsableCommand {
 
     struct List: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "List your subscribers of retained buses, and the rules of classic buses that may use your roles."
+            abstract: "List your subscriptions, each with its state, receiver, lag and dead letters."
         )
 
         @OptionGroup var options: ClientOptions
 
         func run() throws {
             let calls: SubscriptionCalls = try options.account()
-            var subscribers: [JSONObject] = []
-            var bindings: [JSONObject] = []
-            do throws(CallFailure) { subscribers = try calls.statuses() } catch {
+            var reports: [SubscriptionReport]?
+            var bindings: [JSONObject]?
+            do throws(CallFailure) { reports = try calls.subscriptions() } catch {
                 guard error.isUnavailable else { throw error }
-                calls.warn("Subscribers of retained buses are left out: \(error.message)")
+                calls.warn("Only the role bindings of classic subscriptions are listed: \(error.message)")
             }
-            do throws(CallFailure) { bindings = try calls.inspect("ListRoleBindings", [:], "bindings") } catch {
-                guard error.isUnavailable, !subscribers.isEmpty else { throw error }
-                calls.warn("Subscriptions to classic buses are left out: \(error.message)")
+            if reports == nil || options.json {
+                do throws(CallFailure) { bindings = try calls.inspect("ListRoleBindings", [:], "bindings") } catch {
+                    guard error.isUnavailable, reports != nil else { throw error }
+                }
             }
-            var lines: [String] = SubscriberText.ofAccount(subscribers)
-            if lines.isEmpty || !bindings.isEmpty {
-                lines += (lines.isEmpty ? [] : [""]) + SubscriptionText.bindings(bindings)
-            }
-            let output: JSONObject = [
-                "subscribers": .array(subscribers.map(JSONValue.object)),
-                "bindings": .array(bindings.map(JSONValue.object)),
-            ]
-            options.show(output, as: lines)
+            var output: JSONObject = [:]
+            output["subscriptions"] = reports.map { .array($0.map { .object($0.fields) }) }
+            output["bindings"] = bindings.map { .array($0.map(JSONValue.object)) }
+            let table: [String]? = reports.map { SubscriptionReport.table($0, account: calls.account) }
+            options.show(output, as: table ?? SubscriptionText.bindings(bindings ?? []))
         }
     }
 
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Show the state, the lag, the last failure and the dead letters of one of your subscriptions."
+            abstract: "Show a subscription over its whole way: its pattern, receiver, lag, failures and dead letters."
         )
 
         @Argument(help: "The name of the subscription, or the ARN of its subscriber or rule.")
@@ -100,31 +97,36 @@ struct SubscriptionCommand: ParsableCommand {
         private static let mostLetters: Int = 100_000
 
         func run() throws {
-            guard ARN(name)?.resource.hasBytePrefix("rule/") != true else { return try show(rule: name) }
-            switch try NamedSubscription(name, bus: bus, calls: { try options.account(in: $0) }) {
-            case .classic(let parts): try show(rule: parts.outerRule.arn)
-            case .retained(let subscriber):
-                let status: JSONObject = try subscriber.status()
-                options.show(status, as: SubscriberText.lines(of: status, now: .system))
+            let calls: SubscriptionCalls = try options.account(in: SubscriberARN(name)?.region)
+            let report: SubscriptionReport
+            do { report = try calls.subscription(named: name, bus: bus) } catch let failure as CallFailure
+                where failure.isUnavailable && !failure.isDeniedByResource && BusAddress.rule(arn: name) != nil
+            {
+                let described: JSONObject = try calls.caller.call(
+                    .inspect,
+                    "DescribeSubscription",
+                    ["rule": .string(name)]
+                )
+                calls.warn("Only the way to your account is shown: \(failure.message)")
+                let part: SubscriptionReport = SubscriptionReport(fields: described, now: .system)
+                return try show(part, part.ownersLines, rule: name)
             }
+            try show(report, report.lines, rule: report.arn)
         }
 
-        private func show(rule: String) throws {
-            var client: SignedCalls = try options.calls()
-            var output: JSONObject = try client.call("DescribeSubscription", ["rule": .string(rule)])
-            let targets: [JSONObject] = output["targets"]?.array?.compactMap(\.object) ?? []
-            var lines: [String] = targets.isEmpty ? ["The rule has no target in your account."] : []
-            lines += targets.flatMap { SubscriptionText.lines(ofTarget: $0, now: .system) }
+        /// Adds the causes of the letters that the owner of a classic bus keeps.
+        private func show(_ report: SubscriptionReport, _ facts: [String], rule: String) throws {
+            var (output, lines): (JSONObject, [String]) = (report.fields, facts)
             // A withdrawn permission or a guardrail ends the access to the letters.
-            if targets.contains(where: { $0["state"] != "withdrawn" && $0["state"] != "guardrail" }) {
-                let sum: LetterSum = try LetterWalk(.tenant(client), queue: rule, end: nil)
+            if report.targets.contains(where: { $0["state"] != "withdrawn" && $0["state"] != "guardrail" }) {
+                let sum: LetterSum = try LetterWalk(.tenant(options.calls()), queue: rule, end: nil)
                     .sum("count", most: Self.mostLetters)
                 output["letters"] = .array(sum.groups.map(JSONValue.object))
                 output["isCut"] = .bool(sum.isCut)
-                if sum.isCut { lines.append("The first \(sum.seen) dead letters:") }
-                lines +=
-                    sum.groups.isEmpty
-                    ? ["The owner keeps no dead letters for you."] : sum.lines(account: nil, now: .system)
+                if !sum.groups.isEmpty {
+                    lines += ["", sum.isCut ? "The first \(sum.seen) letters at the owner:" : "Letters at the owner:"]
+                    lines += sum.lines(account: nil, now: .system)
+                }
             }
             options.show(output, as: lines)
         }
@@ -138,11 +140,12 @@ struct SubscriptionCommand: ParsableCommand {
                 "The rule stays, and its events become dead letters there. `aws events put-targets` undoes this."
         )
 
-        @Argument(help: "The ARN of the rule.")
-        var rule: String
+        @Argument(help: "The name of the subscription, or the ARN of its rule.")
+        var name: String
         @OptionGroup var options: ClientOptions
 
         func run() throws {
+            let rule: String = try ARN(name) == nil ? options.account().subscription(named: name).arn : name
             guard SubscriberARN(rule) == nil else {
                 throw ValidationError("A subscriber of a retained bus has no role binding. Use `pause` or `delete`.")
             }

@@ -40,7 +40,8 @@ struct SubscriptionSetup {
         }
         home.conclude(
             "The subscription \(parts.name) is set up. To see its state:",
-            "  busbar subscription show \(parts.outerRule.arn)"
+            "  busbar subscription show \(parts.name)",
+            result: ["rule": .string(parts.outerRule.arn)]
         )
     }
 

@@ -36,41 +36,14 @@ enum SubscriptionText {
 
     static func bindings(_ bindings: [JSONObject]) -> [String] {
         guard !bindings.isEmpty else {
-            return ["You have no subscriber, and no rule of another account may use your roles."]
+            return ["No rule of another account may use your roles."]
         }
         let rows: [[String]] = bindings.map { [text($0["rule"]), lastName($0["role"]), lastName($0["bus"])] }
         return TextTable.lines([["RULE", "ROLE", "BUS"]] + rows)
     }
 
-    static func lines(ofTarget target: JSONObject, now: Timestamp) -> [String] {
-        var lines: [String] = [
-            "target \(text(target["id"])): \(text(target["state"]))", "  bus      \(text(target["target"]))",
-            "  role     \(text(target["role"]))", "  waiting  \(target["waiting"]?.integer ?? 0)",
-        ]
-        if let count = target["paused"]?.integer {
-            lines.append("  paused   with \(ShortText.count(count, "event")) in your account")
-        }
-        if let health = health(of: target, now: now) {
-            lines.append("  health   " + ([health.state] + health.facts).joined(separator: ", "))
-        }
-        if let queue = target["deadLetterQueue"]?.string {
-            lines.append("  letters  \(queue); `busbar dlq peek` shows them")
-        }
-        if let choice = target["whenFull"]?.string { lines.append("  if full  \(choice)") }
-        if let since = target["laggingSince"]?.integer {
-            lines.append("  lagging  for \(ShortText.age(since, now: now))")
-        }
-        lines += missing(of: target).map { "  missing  \($0); the owner of the bus can replay them from an archive" }
-        if let reason = target["reason"]?.string { lines.append("  reason   \(reason)") }
-        if let failure = target["failure"]?.object {
-            let age: String = ShortText.age(failure["time"]?.integer, now: now)
-            lines.append("  failure  \(text(failure["reason"])), \(age) ago: \(text(failure["message"]))")
-        }
-        return lines
-    }
-
     /// The periods in which events were discarded, with the times that a replay takes.
-    private static func missing(of target: JSONObject) -> [String] {
+    static func missing(of target: JSONObject) -> [String] {
         func time(_ value: JSONValue?) -> String {
             value?.integer.map { CivilTime(Timestamp(milliseconds: Int64($0))).iso8601 } ?? "-"
         }

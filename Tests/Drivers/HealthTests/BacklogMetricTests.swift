@@ -38,4 +38,14 @@ import Testing
         let ages = maxima(.backlogAge, .account)
         #expect(ages.count >= 2 && ages[1] == ages[0] + 60_000)
     }
+
+    @Test func aRetryOnRequestEndsTheBacklogAtOnce() throws {
+        health.script.always(Script.unavailable)
+        health.put(3)
+        health.wait(3_600)
+        health.script.always(.delivered)
+        try health.call("inspect:RetryRule", "'rule':'r'")
+        health.wait(5)
+        #expect(try health.summary() == [])
+    }
 }

@@ -54,7 +54,7 @@ def test_a_subscriber_in_another_cell_has_its_own_dead_letter_queue(cluster):
     event = owner.put("shop", bus="central")
     team.await_depth("dead", 1)
     assert "NO_PERMISSIONS" in command(team, "dlq", "list")
-    assert "letters  " + harness.queue_arn(A, "dead") in command(team, "subscription", "show", RULE)
+    assert "letters   " + harness.queue_arn(A, "dead") in command(team, "subscription", "show", RULE)
 
     owner("events:RemovePermission", EventBusName="central", RemoveAllPermissions=True)
     owner.put("shop", bus="central")

@@ -247,7 +247,8 @@ def test_a_paused_subscription_holds_its_events_until_it_is_resumed(node):
     create(team, "billing", "--queue", "orders")
     command(team, "pause", "billing", "--bus", CENTRAL)
     event = owner.put("shop", bus="central")
-    until("it waits", lambda: "paused   with 1 event in" in command(team, "show", rule_arn(B, "billing", "central")))
+    until("it waits", lambda: re.search(r"billing: paused.*lag +1 event", command(team, "show", rule_arn(B, "billing", "central")), re.DOTALL))
+    assert re.search(r"billing +paused +.*orders +1 .* central +classic", command(team, "list"))
     assert node.metrics()[f'busbar_deliveries_paused{{account="{A}",region="{harness.REGION}",bus="subscription-billing"}}'] == 1
     assert "stays paused" in create(team, "billing", "--queue", "orders")
     command(team, "resume", "billing", "--bus", CENTRAL)
@@ -296,7 +297,7 @@ def test_a_user_with_the_documented_actions_subscribes_to_the_default_bus_of_ano
 
     creator = user("creator", create(team, "far", "--queue", "orders", "--dry-run", bus=bus))
     hint = create(creator, "far", "--queue", "orders", bus=bus).partition("busbar subscription show")[2].splitlines()[0]
-    assert "target subscription: active" in command(team, "show", *hint.split())
+    assert "subscription far: running" in command(team, "show", *hint.split())
     key = {"aws_access_key_id": owner.key[0], "aws_secret_access_key": owner.key[1]}
     events = boto3.client("events", "eu-west-1", endpoint_url=owner.origin, **key)
     events.put_events(Entries=[{"Source": "shop", "DetailType": "order", "Detail": '{"order": 7}'}])

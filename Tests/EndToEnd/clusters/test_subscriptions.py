@@ -40,12 +40,12 @@ def test_a_subscriber_in_another_cell_finds_and_repairs_its_failures(cluster):
 
     assert owner.put("shop", bus="central") == arrived()
     assert A in command(owner, "subscription", "subscribers", "central")
-    assert RULE in command(team, "subscription", "list")
+    assert command(team, "subscription", "list").split("OWNER\n")[1].split()[:2] == ["orders", "running"]
 
-    assert "1 role binding deleted" in command(team, "subscription", "cancel", RULE)
+    assert "1 role binding deleted" in command(team, "subscription", "cancel", "orders")
     assert "has no role binding" in command(team, "subscription", "cancel", RULE, status=1)
     missed = {fail("The role binding is missing", 1)}
-    assert "target t: unbound" in command(team, "subscription", "show", RULE)
+    assert "subscription orders: unbound" in command(team, "subscription", "show", RULE)
     subscribe(events)
     owner("events:PutRule", Name="orders", EventBusName="central", EventPattern='{"source": ["shop", "payroll"]}')
     missed.add(fail("The role binding is void", 2))

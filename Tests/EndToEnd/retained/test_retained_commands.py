@@ -76,7 +76,7 @@ def test_a_subscriber_in_another_cell_waits_rewinds_and_is_revoked(cluster):
     until("it is revoked", lambda: status()["state"] == "revoked")
     assert "revoked" in busbar(team, "subscription", "rewind", "billing", "--to", "1h", status=1)
     busbar(team, "subscription", "delete", "billing")
-    assert team.client("iam").list_roles()["Roles"] == [] and result(team, "subscription", "list")["subscribers"] == []
+    assert team.client("iam").list_roles()["Roles"] == [] and result(team, "subscription", "list")["subscriptions"] == []
     assert "Nothing was changed" in busbar(team, "subscription", "delete", "billing")
 
 
@@ -122,7 +122,7 @@ def test_names_find_either_kind_and_a_webhook_gets_single_events():
     assert "--from needs a retained bus" in busbar(team, *create, classic, "--queue", "orders", "--from", "1h", status=1)
     busbar(team, *create, classic, "--queue", "orders")
     assert "rewind needs a retained bus" in busbar(team, "subscription", "rewind", "billing", "--to", "1h", status=1)
-    assert "target subscription: active" in busbar(team, "subscription", "show", "billing")
+    assert "subscription billing: running" in busbar(team, "subscription", "show", "billing")
     busbar(team, *create, bus, "--webhook", f"{webhook.url}/orders", "--dead-letter-queue", "dead")
     assert "two subscriptions" in busbar(team, "subscription", "pause", "billing", status=1)
 

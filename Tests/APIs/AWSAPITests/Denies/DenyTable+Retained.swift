@@ -28,6 +28,7 @@ extension DenyTable {
             retainedViews("ListBusSubscribers", busByName, "'bus':'@'", "@ events:ListSubscribers"),
             retainedViews("TailRetainedBus", busByName, "'bus':'@'", "busbar:TailEvents"),
             retainedViews("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
+            retainedViews("RetrySubscriber", byName, "'subscriber':'@'", "@"),
             retainedViews("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),
             retainedViews("RewindSubscriber", .init(arn: bus.arn, isTagged: true), rewind, "events:UpdateSubscriber"),
             retainedViews("RewindSubscriber", .init(arn: scene.role), rewind, "iam:PassRole"),

@@ -266,7 +266,8 @@ struct DenyTable {
             ("GetMap ExplainEvent TestPattern TestPolicy TestSchedule TestTransformer", none, "", nil),
             ("ListQueueSizes ListDeadLetterQueues ListPollers GetLetterKeeping SetLetterKeeping", none, "", nil),
             ("ListEvents", none, "", "busbar:ExplainEvent"), ("ListEvents", bus, "'bus':'b'", "events:ListRules"),
-            ("ListRoleBindings ListTargetHealth", none, "", nil),
+            ("ListRoleBindings ListTargetHealth ListSubscriptions ListAccountNames", none, "", nil),
+            ("RetryRule", rule, "'bus':'b','rule':'r'", nil),
             ("DeleteRoleBindings", none, "'rule':'\(rule.arn)'", nil),
             ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),
             (
