@@ -143,6 +143,8 @@ extension Metric {
         switch self {
         case .messagesSent: (.init("NumberOfMessagesSent", .counter, "Messages added to the queue."), [.queue])
         case .messagesReceived: (.init("NumberOfMessagesReceived", .counter, "Messages received."), [.queue])
+        case .messagesReceivedAgain:
+            (.init("NumberOfMessagesReceivedAgain", .counter, "Receives of a message after its first."), [.queue])
         case .messagesDeleted: (.init("NumberOfMessagesDeleted", .counter, "Messages deleted."), [.queue])
         case .emptyReceives:
             (.init("NumberOfEmptyReceives", .counter, "ReceiveMessage calls without a message."), [.queue])

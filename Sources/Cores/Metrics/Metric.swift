@@ -44,6 +44,7 @@ public enum Metric: UInt8, CaseIterable, Sendable {
     case messagesNotVisible = 38
     case messagesDelayed = 39
     case ageOfOldestMessage = 40
+    case messagesReceivedAgain = 62
 
     case scheduleAttempts = 64
     case scheduleErrors = 65

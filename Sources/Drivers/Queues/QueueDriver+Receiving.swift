@@ -205,10 +205,9 @@ extension QueueDriver {
         waiter.completion = nil
         if case .success(let messages) = result {
             statistics.received += UInt64(messages.count)
-            tally(of: waiter.state).count(
-                messages.isEmpty ? .emptyReceives : .messagesReceived,
-                times: max(1, messages.count)
-            )
+            let tally: Tally = tally(of: waiter.state)
+            tally.count(messages.isEmpty ? .emptyReceives : .messagesReceived, times: max(1, messages.count))
+            tally.count(.messagesReceivedAgain, times: messages.count { $0.receiveCount > 1 })
             if !messages.isEmpty {
                 let keys = messages.map(\.key)
                 onConsumption?(QueueConsumption(.received, keys, in: waiter.state.arn))

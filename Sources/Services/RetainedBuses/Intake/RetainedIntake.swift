@@ -1,7 +1,9 @@
 import Authorization
 import Delivery
 import EventModel
+import Metrics
 import PeerProtocol
+import Queues
 import Router
 import SansIO
 import StorePorts
@@ -68,6 +70,10 @@ package final class RetainedIntake {
         completion: @escaping ([ForwardingVerdict]) -> Void
     ) {
         let taken: [Int] = verdicts.indices.filter { verdicts[$0].kind == .taken }
+        let completion: ([ForwardingVerdict]) -> Void = { [self] final in
+            count(final, on: forwarding.bus)
+            completion(final)
+        }
         guard !taken.isEmpty else { return completion(verdicts) }
         let ending: [DeliveryAttempt] = attempts.isEmpty ? [] : taken.map { attempts[$0] }
         buses.publish(
@@ -81,6 +87,15 @@ package final class RetainedIntake {
             guard case .failure(let fault) = result else { return completion(verdicts) }
             completion(verdicts.map { $0.kind == .taken ? ForwardingVerdict(fault) : $0 })
         }
+    }
+
+    private func count(_ verdicts: [ForwardingVerdict], on bus: RetainedBusARN) {
+        guard buses.record(bus) != nil else { return }
+        let tally: Tally = context.queues.tallies.tally(
+            MetricSubject(.retainedBus, account: bus.account, region: bus.region, name: bus.name)
+        )
+        tally.count(.publishEntries, times: verdicts.count { $0.kind != .skipped })
+        tally.count(.publishFailedEntries, times: verdicts.count { $0.kind != .skipped && $0.kind != .taken })
     }
 
     private func receive(
