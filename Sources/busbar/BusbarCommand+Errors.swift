@@ -28,6 +28,12 @@ extension BusbarCommand {
             }
         } catch {
             let status = exitCode(for: error)
+            if !isParsed || status.isSuccess,
+                let mistake = CommandLineMistake(line.arguments, isParsed: status.isSuccess)
+            {
+                StandardStreams.say(line.hiding("Error: \(mistake)"))
+                end(ExitCode.validationFailure.rawValue)
+            }
             if status.isSuccess { exit(withError: error) }
             var text = fullMessage(for: error)
             if isParsed, !text.isEmpty {

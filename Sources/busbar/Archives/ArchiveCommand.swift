@@ -1,6 +1,7 @@
 import AdminAPI
 import Archiving
 import ArgumentParser
+import EventModel
 import Foundation
 import InputFiles
 import NodeSupport
@@ -29,6 +30,7 @@ struct ArchiveCommand: AsyncParsableCommand {
         var from: Timestamp?
         @Option(help: "The end time, exclusive.", transform: PeriodText.time)
         var to: Timestamp?
+        @OptionGroup var output: OnlyJSONOption
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
@@ -70,6 +72,8 @@ struct ArchiveCommand: AsyncParsableCommand {
         var archive: String
         @Argument(help: "The file; the default is standard input.")
         var file: String?
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
@@ -102,7 +106,8 @@ struct ArchiveCommand: AsyncParsableCommand {
             }
             // An empty input sends no batch, and would hide a wrong archive or address.
             if count == 0 { _ = try send([], client) }
-            print("\(count) \(count == 1 ? "event was" : "events were") added.")
+            let line: String = "\(count) \(count == 1 ? "event was" : "events were") added."
+            CommandOutput.show(["events": .integer(count)], as: [line], isJSON: json)
         }
 
         private func open(_ path: String) throws -> FileHandle {

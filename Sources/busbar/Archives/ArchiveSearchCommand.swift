@@ -65,7 +65,9 @@ struct ArchiveSearchCommand: SharedCommand {
         repeat {
             let page: Page
             do {
-                let answer = try calls?.call("SearchArchive", input(after: total.cursor, limit: most - found))
+                let answer = try naming(archive, as: [.archive]) {
+                    try calls?.call("SearchArchive", input(after: total.cursor, limit: most - found))
+                }
                 page = try answer.map(Self.page) ?? export(query, after: total.cursor, limit: most - found)
             } catch {
                 if total.cursor != nil { StandardStreams.say(Self.summary(total, found)) }

@@ -33,6 +33,8 @@ struct AdminClient {
     var certificate: (chain: String, key: String)?
     /// Follows the node's message if it asks for credentials.
     var advice: String = ""
+    /// Follows the message that nothing listens at the address.
+    var adviceIfAbsent: String = ""
     /// Announced when a member of a cell first responds with success; nil for no announcement.
     var scope: CommandScope?
     private let url: String
@@ -239,6 +241,6 @@ struct AdminClient {
             if Glibc.connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 { return descriptor }
             close(descriptor)
         }
-        throw Failure(description: "\(url): nothing listens there; is the node running?")
+        throw Failure(description: "\(url): nothing listens there; is the node running?\(adviceIfAbsent)")
     }
 }

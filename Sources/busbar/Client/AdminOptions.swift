@@ -71,7 +71,13 @@ struct AdminOptions: ParsableArguments, NodeOptions {
             return try credentials.client(url, node: node)
         }
         guard node == nil else { throw ValidationError("admin.port is 0 in this file: name the address with --admin.") }
-        return try credentials.client(try Self.defaultAddress())
+        var client: AdminClient = try credentials.client(try Self.defaultAddress())
+        if Caller.Surroundings().caller == .tenant {
+            client.adviceIfAbsent =
+                " This command line needs an operator's admin address, and cannot use your access key: "
+                + "give --admin, --config or BUSBAR_ADMIN."
+        }
+        return client
     }
 
     private static func defaultAddress() throws -> String {

@@ -1,7 +1,5 @@
 import ArgumentParser
 import EventModel
-import Foundation
-import NodeSettings
 import StackClient
 import StackResources
 
@@ -20,29 +18,11 @@ struct ClientOptions: ParsableArguments {
         return calls
     }
 
-    /// Reaches all services, and repeats a throttled call for as long as `patience`.
-    func connect(region: String? = nil, toAWS: Bool = false, patience: Duration, resendsReads: Bool = false) throws
-        -> StackConnection
-    {
-        let connection: StackConnection = try StackConnection(
-            tenant.choice(authority: ca, region: region),
-            environment: ProcessInfo.processInfo.environment,
-            toAWS: toAWS,
-            patience: patience,
-            resendsReads: resendsReads,
-            warn: { StandardStreams.say("warning: \($0)") }
-        )
-        NextCommands.update {
-            $0.use(tenant.choice(authority: ca), endpoint: connection.endpoint)
-        }
-        return connection
-    }
-
     /// The caller's account in a region, by default in its own.
     func site(region: String? = nil, code: LocalCode = LocalCode(folder: "."), patience: Duration = .seconds(20)) throws
         -> ResourceSite
     {
-        let site: ResourceSite = try connect(region: region, patience: patience).site(code: code)
+        let site: ResourceSite = try tenant.connect(authority: ca, region: region, patience: patience).site(code: code)
         if !json { Caller.announce(account: site.account, region: site.region) }
         return site
     }

@@ -46,4 +46,9 @@ extension SharedCommand {
         if !json { Caller.announce(calls) }
         return calls
     }
+
+    /// If a tenant's resource does not exist, the error says what may have been meant.
+    func naming<Value>(_ name: String, as kinds: [ResourceSearch.Kind], _ calls: () throws -> Value) throws -> Value {
+        try tenant.naming(name, as: kinds, authority: node.credentials.ca, calls)
+    }
 }

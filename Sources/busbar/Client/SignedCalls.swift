@@ -7,12 +7,15 @@ import SourcesAPI
 
 /// Calls operations of a JSON service on a node's API listener, signed with an access key. Each call has a connection of its own.
 struct SignedCalls {
-    struct Failure: Error, CustomStringConvertible {
+    struct Failure: MultilineError, CustomStringConvertible {
         let description: String
         /// Whether the tail or bus that the call names does not exist.
         var isMissing = false
         /// Whether the node lacks the operation, or the caller may not use it.
         var isUnavailable: Bool = false
+        var advice: [String] = []
+
+        var lines: [String] { [description] + advice }
     }
 
     struct Service {
@@ -102,14 +105,21 @@ struct SignedCalls {
     }
 
     /// All pages of `ListTargetHealth`: the targets of the caller's account that are not fine.
-    mutating func unwellTargets() throws -> [JSONObject] {
-        var targets: [JSONObject] = []
+    mutating func unwellTargets() throws -> [JSONObject] { try all("ListTargetHealth", "targets") }
+
+    /// The ARNs of the rules on other accounts' classic buses that may use the caller's roles.
+    mutating func boundRules() throws -> [String] {
+        try all("ListRoleBindings", "bindings").compactMap { $0["rule"]?.string }
+    }
+
+    private mutating func all(_ operation: String, _ field: String) throws -> [JSONObject] {
+        var items: [JSONObject] = []
         var input: JSONObject = [:]
         repeat {
-            let page: JSONObject = try call("ListTargetHealth", input)
-            targets += (page["targets"]?.array ?? []).compactMap(\.object)
+            let page: JSONObject = try call(operation, input)
+            items += (page[field]?.array ?? []).compactMap(\.object)
             input["after"] = page["cursor"]
         } while input["after"] != nil
-        return targets
+        return items
     }
 }

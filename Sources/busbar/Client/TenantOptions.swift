@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import NodeSettings
+import StackClient
 
 /// The node and the access key of a tenant. What they leave open comes from the variables and files of AWS's tools.
 struct TenantOptions: ParsableArguments {
@@ -28,5 +29,25 @@ struct TenantOptions: ParsableArguments {
         )
         NextCommands.update { $0.use(choice(authority: authority), endpoint: settings.endpoint) }
         return settings
+    }
+
+    /// Reaches all services, and repeats a throttled call for as long as `patience`.
+    func connect(
+        authority: String?,
+        region: String? = nil,
+        toAWS: Bool = false,
+        patience: Duration,
+        resendsReads: Bool = false
+    ) throws -> StackConnection {
+        let connection: StackConnection = try StackConnection(
+            choice(authority: authority, region: region),
+            environment: ProcessInfo.processInfo.environment,
+            toAWS: toAWS,
+            patience: patience,
+            resendsReads: resendsReads,
+            warn: { StandardStreams.say("warning: \($0)") }
+        )
+        NextCommands.update { $0.use(choice(authority: authority), endpoint: connection.endpoint) }
+        return connection
     }
 }

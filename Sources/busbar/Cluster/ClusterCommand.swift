@@ -141,6 +141,9 @@ struct ClusterCommand: AsyncParsableCommand {
         @Flag(help: "Print recent changes and exit.")
         var once = false
 
+        @Flag(help: "Print one JSON object for each change.")
+        var json: Bool = false
+
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             [try group.anyCell()]
         }
@@ -149,7 +152,9 @@ struct ClusterCommand: AsyncParsableCommand {
             var last = 0
             while true {
                 let answer = try node.client().call(\.changes, ChangesInput(after: last))
-                for event in answer.events { print("\(event.time)  \(event.text)") }
+                for event in answer.events {
+                    CommandOutput.show(event.json, as: ["\(event.time)  \(event.text)"], isJSON: json)
+                }
                 // The numbers start again when the node was restarted.
                 last = answer.last < last ? 0 : answer.last
                 guard StandardStreams.flush(), !once else { return }

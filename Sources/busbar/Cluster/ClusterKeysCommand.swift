@@ -1,5 +1,6 @@
 import AdminAPI
 import ArgumentParser
+import EventModel
 import NodeCluster
 import NodeSettings
 import NodeSupport
@@ -21,10 +22,15 @@ extension ClusterCommand {
             discussion: scope.help()
         )
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
+        var groupOutput: GroupOutput { json ? .json : .text }
+
         func run() async throws {
-            for name in try GossipKeyRing.names(in: try node.client().call(\.cluster)) { print(name) }
+            let names: [String] = try GossipKeyRing.names(in: try node.client().call(\.cluster))
+            CommandOutput.show(["keys": .array(names.map(JSONValue.string))], as: names, isJSON: json)
         }
     }
 

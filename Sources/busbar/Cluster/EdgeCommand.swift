@@ -54,6 +54,9 @@ struct EdgeCommand: AsyncParsableCommand {
         @Option(help: "Seconds until the token expires, at most 604800.")
         var ttl: Int = 3_600
 
+        @Flag(help: "Print a JSON object with the token.")
+        var json: Bool = false
+
         @OptionGroup var labels: InvitedLabels
         @OptionGroup var node: AdminOptions
 
@@ -75,7 +78,7 @@ struct EdgeCommand: AsyncParsableCommand {
             (input.name, input.organization) = (name, noOrganization ? "" : organization)
             let response = try node.client().call(\.inviteEdge, input)
             try labels.store(for: response.name ?? "", node.client())
-            print(response.token)
+            CommandOutput.show(response.json, as: [response.token], isJSON: json)
             if account.isEmpty, let chosen = response.accounts {
                 StandardStreams.say("\(name ?? "") gets account \(chosen.joined(separator: ", ")).")
             }

@@ -174,6 +174,7 @@ struct FleetCommand: AsyncParsableCommand {
         @Argument(help: "The name of the template.")
         var name: String
 
+        @OptionGroup var output: OnlyJSONOption
         @OptionGroup var node: AdminOptions
 
         func run() async throws {

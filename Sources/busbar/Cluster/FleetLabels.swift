@@ -18,11 +18,14 @@ extension EdgeCommand {
         @Argument(help: "KEY=VALUE sets a label, and KEY- removes it.")
         var labels: [String] = []
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
             let input = try EdgeLabelsInput.with { ($0.name, $0.labels) = (name, labels) }
-            try node.client().call(\.labelEdge, input).show()
+            try node.client().call(\.labelEdge, input).show(isJSON: json)
         }
     }
 
@@ -40,11 +43,14 @@ extension EdgeCommand {
         @Argument(help: "KEY=VALUE sets a variable, and KEY- removes it.")
         var variables: [String] = []
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
             let input = try EdgeLabelsInput.with { ($0.name, $0.variables) = (name, variables) }
-            try node.client().call(\.labelEdge, input).show()
+            try node.client().call(\.labelEdge, input).show(isJSON: json)
         }
     }
 }
@@ -76,9 +82,10 @@ struct InvitedLabels: ParsableArguments {
 }
 
 extension EdgeLabelsView {
-    fileprivate func show() {
+    fileprivate func show(isJSON: Bool) {
         let lines = [("labels", labels), ("variables", variables), ("template", [template].compactMap { $0 })]
-        for (title, items) in lines { print("\(title): \(items.isEmpty ? "none" : items.joined(separator: " "))") }
+        let text: [String] = lines.map { "\($0): \($1.isEmpty ? "none" : $1.joined(separator: " "))" }
+        CommandOutput.show(json, as: text, isJSON: isJSON)
         FleetCommand.warn(warnings)
     }
 }

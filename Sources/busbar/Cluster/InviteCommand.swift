@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import Enrollment
+import EventModel
 import NodeSettings
 import NodeSupport
 
@@ -47,6 +48,9 @@ struct InviteCommand: ScopedCommand {
     @Option(help: "Seconds until the token expires, at most 86400.")
     var ttl: Int = 900
 
+    @Flag(help: "Print a JSON object with the token.")
+    var json: Bool = false
+
     @OptionGroup var node: AdminOptions
 
     func validate() throws {
@@ -71,7 +75,7 @@ struct InviteCommand: ScopedCommand {
             $0.again = again ? true : nil
         }
         let response = try client.call(\.invite, input)
-        print(response.token)
+        CommandOutput.show(response.json, as: [response.token], isJSON: json)
         let (id, end, whom) = (response.id, response.expires, response.name.map { " for \($0)" } ?? "")
         StandardStreams.say(
             "Invitation \(id)\(whom) expires at \(end). On \(again ? "its" : "the new") machine: sudo busbar join TOKEN --start"
@@ -91,7 +95,8 @@ struct InviteCommand: ScopedCommand {
         } else {
             token = try inviter.invite(invited, address: address, names: name)
         }
-        print(try token.text())
+        let text: String = try token.text()
+        CommandOutput.show(["token": .string(text)], as: [text], isJSON: json)
         StandardStreams.say("\(GroupInviter.summary(of: token)) On that machine: sudo busbar join TOKEN --start")
     }
 }

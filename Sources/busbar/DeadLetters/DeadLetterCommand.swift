@@ -148,7 +148,9 @@ struct DeadLetterCommand: AsyncParsableCommand {
             discussion: scope.help()
         )
 
-        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
+        @Argument(
+            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+        )
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Option(

@@ -7,6 +7,7 @@ import NodeSupport
 import Queues
 import Router
 import SansIO
+import TypedInput
 
 /// Sends the requests of `busbar dlq` to the admin address, or as the signed operations that correspond to them.
 enum LetterClient {
@@ -34,6 +35,19 @@ enum LetterClient {
         return try counts.sorted { $0.key < $1.key }.map {
             try LetterQueues.Queue(json: ["queue": .string($0.key), "messages": .integer($0.value)])
         }
+    }
+
+    /// The rule of the caller's subscription to a classic bus; nil if it has none of that name, or a queue has the name.
+    func subscription(named name: String, unlessIn listed: LetterQueues) throws -> String? {
+        let queues: [String] = listed.queues.map(\.queue) + listed.remoteQueues
+        guard case .tenant(var calls) = self, !name.contains(":"), !queues.contains(where: TypedQueue(name).mayBe)
+        else { return nil }
+        let rules: [String]
+        do { rules = try calls.boundRules() } catch let failure as SignedCalls.Failure where failure.isUnavailable {
+            return nil
+        }
+        guard rules.map(NameChoice.lastPart).contains(name) else { return nil }
+        return try NameChoice.one("subscription", named: name, among: rules)
     }
 
     func send(_ body: LetterInput) throws -> JSONObject {

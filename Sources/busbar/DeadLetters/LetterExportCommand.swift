@@ -13,7 +13,9 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
+        @Argument(
+            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+        )
         var queue: String
         @Argument(help: "The new file.")
         var file: String

@@ -25,9 +25,11 @@ struct LetterWalk {
     static func isKept(_ queue: String) -> Bool { KeptOrigin(queueName: ARN(queue)?.resource ?? queue) != nil }
 
     /// Finds a dead-letter queue by its ARN or its URL, or by a name that only one has.
-    init(_ client: LetterClient, _ name: String, _ options: LetterOptions) throws {
+    init(_ client: LetterClient, _ given: String, _ options: LetterOptions) throws {
         self.client = client
-        guard !LetterClient.isRule(name) else {
+        let listed: LetterQueues? = LetterClient.isRule(given) ? nil : try client.queues()
+        let name: String = try listed.flatMap { try client.subscription(named: given, unlessIn: $0) } ?? given
+        guard let answer = listed, !LetterClient.isRule(name) else {
             guard case .tenant = client else {
                 throw ValidationError("Name a rule only with --profile. Its letters are in kept:bus/NAME: see --rule.")
             }
@@ -37,7 +39,6 @@ struct LetterWalk {
             choice.end = try LetterWalk(client, queue: name, end: nil).page("count", after: nil)["end"]?.string
             return
         }
-        let answer = try client.queues()
         queue = try Self.queue(name, in: answer)
         choice = try options.input(now: .system)
         choice.end = answer.end
@@ -67,6 +68,11 @@ struct LetterWalk {
         if found.isEmpty { found = answer.remoteQueues.filter(typed.mayBe) }
         guard let first = found.first else {
             if isKept(name) { return name }
+            let names: [String] = (answer.queues + answer.keptQueues).compactMap { ARN($0.queue)?.resource }
+            if let near = names.first(where: { $0.hasSuffix("/\(name)") }) ?? Suggestion.closest(to: name, among: names)
+            {
+                throw ValidationError("There is no dead-letter queue \(name). Did you mean \(near)?")
+            }
             let way = "`busbar dlq list` shows the dead-letter queues"
             throw ValidationError("There is no dead-letter queue \(name): \(way). \(functionAdvice)")
         }

@@ -21,10 +21,12 @@ extension DeadLetterCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue's name, ARN or URL, or the ARN of your rule on another account's bus.")
+        @Argument(
+            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+        )
         var queue: String
         @OptionGroup var choice: LetterOptions
-        @Option(help: "The ARN of a bus, or the ARN or URL of a queue, that gets the letters instead of their targets.")
+        @Option(help: "The name, ARN or URL of a bus or queue that gets the letters instead of their targets.")
         var to: String?
         @Option(help: "With --to and a bus: the source of the new events.")
         var source: String?
@@ -66,10 +68,10 @@ extension DeadLetterCommand {
         func run() async throws {
             var walk = try walk()
             let peeked: LetterSum? = try walk.resolveEvents()
-            walk.choice.to = to.map(walk.arn(ifURL:))
             walk.choice.source = source
             walk.choice.detailType = detailType
             walk.choice.messageGroup = messageGroup
+            walk.choice.to = try to.map { try destination($0, walk) }
             let account = ARN(walk.queue)?.account
             let plan = try walk.sum("plan")
             guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
@@ -93,6 +95,27 @@ extension DeadLetterCommand {
             let obstacles: [String] = (sends ? run.sum : plan).obstacles(account: account)
             report(result(planned: plan.free, sent: run.done, left: obstacles), of: walk)
             try end(obstacles, peeked ?? plan)
+        }
+
+        /// A name stands for a bus or a queue in the account and region of the letters. A plan tells whether it exists.
+        private func destination(_ text: String, _ walk: LetterWalk) throws -> String {
+            guard !text.contains(":"), !LetterClient.isRule(walk.queue), let origin = ARN(walk.queue) else {
+                return walk.arn(ifURL: text)
+            }
+            let (start, place) = ("arn:\(ARN.partition(of: origin.region))", "\(origin.region):\(origin.account)")
+            var candidates: [String] = []
+            if source == nil, detailType == nil { candidates.append("\(start):sqs:\(place):\(text)") }
+            if messageGroup == nil { candidates.append("\(start):events:\(place):event-bus/\(text)") }
+            let existing: [String] = try candidates.filter { arn in
+                var probe: LetterWalk = walk
+                probe.choice.to = arn
+                do { _ = try probe.page("plan", after: nil, limit: 1) } catch {
+                    guard "\(error)".contains("\(arn) does not exist") else { throw error }
+                    return false
+                }
+                return true
+            }
+            return try NameChoice.one("bus or queue", named: text, among: existing) { _ in text }
         }
 
         private func result(planned: Int, sent: Int, left: [String]) -> JSONObject {

@@ -89,22 +89,49 @@ struct DestinationCommand: ParsableCommand {
     struct PauseOptions: ParsableArguments {
         enum Kind: String, CaseIterable, ExpressibleByArgument {
             case mqtt, api, connection
+
+            var resource: ResourceSearch.Kind {
+                switch self {
+                case .mqtt: .destination
+                case .api: .webhook
+                case .connection: .connection
+                }
+            }
         }
 
         @Argument(help: "The name of the destination or connection.")
         var name: String
-        @Option(help: "An MQTT destination, an API destination, or a connection with all its API destinations.")
-        var kind: Kind = .mqtt
+        @Option(
+            help: """
+                An MQTT destination, an API destination, or a connection with all its API destinations. By default, the \
+                MQTT destination of that name, or else the API destination.
+                """
+        )
+        var kind: Kind?
         @OptionGroup var client: ClientOptions
 
         func run(_ verb: String) throws {
+            var calls: SignedCalls = try client.calls(.sources)
+            let searched: [ResourceSearch.Kind] = kind.map { [$0.resource] } ?? [.destination, .webhook]
+            try client.tenant.naming(name, as: searched, authority: client.ca) {
+                if let kind { return try run(verb, kind, &calls) }
+                do { try run(verb, .mqtt, &calls) } catch let first as SignedCalls.Failure where first.isMissing {
+                    do { try run(verb, .api, &calls) } catch let second as SignedCalls.Failure where second.isMissing {
+                        let text: String = "The MQTT destination or API destination \(name) does not exist."
+                        throw SignedCalls.Failure(description: text, isMissing: true)
+                    }
+                }
+            }
+        }
+
+        private func run(_ verb: String, _ kind: Kind, _ calls: inout SignedCalls) throws {
             let (operation, noun) =
                 switch kind {
                 case .mqtt: ("Destination", "destination")
                 case .api: ("ApiDestination", "API destination")
                 case .connection: ("Connection", "connection")
                 }
-            let response = try client.call(verb + operation, ["Name": .string(name)])
+            let response = try calls.call(verb + operation, ["Name": .string(name)])
             client.show(response, as: ["\(verb)d the \(noun) \(name)."])
         }
     }

@@ -41,7 +41,9 @@ struct MapCommand: SharedCommand {
             guard account == nil, cell == nil, !full else {
                 throw ValidationError("--account, --cell and --full need the admin address.")
             }
-            let map = try calls.call("GetMap", bus.map { ["bus": .string($0)] } ?? [:])
+            let map = try naming(bus ?? "default", as: [.classicBus]) {
+                try calls.call("GetMap", bus.map { ["bus": .string($0)] } ?? [:])
+            }
             return CommandOutput.show(map, as: TenantMapText.lines(map), isJSON: json)
         }
         var filter = BusMapFilter(bus: bus, cell: cell, isFull: full)

@@ -50,6 +50,9 @@ struct PolicyCommand: AsyncParsableCommand {
         )
         var kind = PolicyPurpose.resource
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
+
         func run() async throws {
             let document = try PolicyCommand.parse(file, kind, mode: .new)
             if kind.attachment == .guardrail,
@@ -58,7 +61,7 @@ struct PolicyCommand: AsyncParsableCommand {
                 throw ValidationError("\(file): \(fault).")
             }
             let count = document.statements.count
-            print("\(file) is valid: \(count) statement\(count == 1 ? "" : "s").")
+            let verdict: String = "\(file) is valid: \(ShortText.count(count, "statement"))."
             let advisor: PolicyTreeAdvice = PolicyTreeAdvice(
                 attachment: kind.attachment,
                 vocabulary: PolicyCommand.vocabulary()
@@ -70,7 +73,8 @@ struct PolicyCommand: AsyncParsableCommand {
                     "it has more than \(most) characters, and a bus takes no more unless the node is configured so"
                 )
             }
-            for advice in advice { print("warning: \(advice)") }
+            let result: JSONObject = ["statements": .integer(count), "warnings": .array(advice.map(JSONValue.string))]
+            CommandOutput.show(result, as: [verdict] + advice.map { "warning: \($0)" }, isJSON: json)
             if !advice.isEmpty { throw ExitCode(1) }
         }
     }

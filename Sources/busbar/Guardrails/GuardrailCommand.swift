@@ -160,6 +160,7 @@ struct GuardrailCommand: ParsableCommand {
 
         @Argument(help: "The name of the guardrail.")
         var name: String
+        @OptionGroup var output: OnlyJSONOption
         @OptionGroup var node: AdminOptions
 
         func run() async throws {

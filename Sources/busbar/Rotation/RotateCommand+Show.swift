@@ -1,4 +1,5 @@
 import ArgumentParser
+import EventModel
 import NodeSettings
 import TLS
 
@@ -26,6 +27,9 @@ extension RotateCommand {
         @Flag(help: "For the root key: also print the former keys, which earlier backups need, one on each line.")
         var all: Bool = false
 
+        @Flag(help: "Print a JSON object with the lines.")
+        var json: Bool = false
+
         @Option(help: "The node's configuration file; by default BUSBAR_CONFIG, or the only one in /etc/busbar.")
         var config: String?
 
@@ -39,6 +43,8 @@ extension RotateCommand {
             set { config = newValue.config }
         }
 
+        var groupOutput: GroupOutput { json ? .json : .text }
+
         func cells(in group: LocalGroup) throws -> [GroupCell] {
             item == .roots ? [group.cells[0]] : group.cells
         }
@@ -50,7 +56,8 @@ extension RotateCommand {
             let node: NodeConfiguration =
                 try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
                 .configuration
-            for line in try lines(of: node, file: file) { print(line) }
+            let lines: [String] = try lines(of: node, file: file)
+            CommandOutput.show(["lines": .array(lines.map(JSONValue.string))], as: lines, isJSON: json)
         }
 
         private func lines(of node: NodeConfiguration, file: String) throws -> [String] {

@@ -31,9 +31,18 @@ struct StackExportCommand: ParsableCommand {
 
     func run() throws {
         let files: ExportFiles = try ExportFiles(path: file, overwrites: force, isJSON: client.json)
-        let site: ResourceSite = try client.connect(toAWS: aws, patience: .seconds(60), resendsReads: true).site()
+        let site: ResourceSite = try client.tenant.connect(
+            authority: client.ca,
+            toAWS: aws,
+            patience: .seconds(60),
+            resendsReads: true
+        ).site()
         var request: ExportRequest = ExportRequest(
-            origin: aws ? .aws : ExportOrigin(probing: try client.connect(patience: .zero, resendsReads: true).caller),
+            origin: aws
+                ? .aws
+                : ExportOrigin(
+                    probing: try client.tenant.connect(authority: client.ca, patience: .zero, resendsReads: true).caller
+                ),
             now: .system,
             managedPolicies: Set(ManagedPolicy.aws.keys.map { TextKey($0) })
         )

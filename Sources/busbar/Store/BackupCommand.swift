@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import EmbeddedStore
+import EventModel
 import Foundation
 import Glibc
 import NodeSettings
@@ -106,6 +107,9 @@ struct BackupCommand: AsyncParsableCommand {
 
         @OptionGroup var offsite: OffsiteVerification
 
+        @Flag(help: "Print one JSON object for each cell whose backup can be read.")
+        var json: Bool = false
+
         func validate() throws { try offsite.validate(backup, config: config) }
 
         func run() async throws {
@@ -114,14 +118,22 @@ struct BackupCommand: AsyncParsableCommand {
         }
 
         func verify() throws {
-            guard !BucketURL.isURL(backup) else { return try offsite.run(BucketURL(backup), config: config) }
+            guard !BucketURL.isURL(backup) else {
+                return try offsite.run(BucketURL(backup), config: config, isJSON: json)
+            }
             let found = try BackupCommand.attempt { () throws(StoreError) in
                 let found = try Backup(at: backup)
                 try found.verify()
                 return found
             }
-            print("\(backup) is whole: \(found.summary)")
-            try OpenedBackup.checkKeys(of: found, kit: offsite.kit, config: config)
+            if !json { print("\(backup) is whole: \(found.summary)") }
+            let opening: String? = try OpenedBackup.checkKeys(of: found, kit: offsite.kit, config: config)
+            let result: JSONObject = [
+                "backup": .string(backup), "isWhole": true, "isOpened": .bool(opening != nil),
+                "cell": .string(found.manifest.origin.cell), "time": .string("\(found.manifest.time)"),
+                "files": .integer(found.manifest.fileCount), "bytes": .integer(found.manifest.byteCount),
+            ]
+            CommandOutput.show(result, as: opening.map { [$0] } ?? [], isJSON: json)
         }
     }
 

@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import Backups
+import EventModel
 import Foundation
 import NodeSettings
 import NodeSupport
@@ -135,18 +136,26 @@ struct KitCommand: ParsableCommand {
         @Flag(help: "Print only the certificate and the private key of the root CA, as PEM text.")
         var authority: Bool = false
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
+
         func run() throws {
             let kit = try RecoveryKit(file: file)
             if authority {
                 guard let root = kit.authority else { throw RecoveryKit.Failure("\(file) has no root CA") }
-                for line in (root.certificate + root.key).split(separator: "\n") { print(line) }
-                return
+                let lines: [String] = (root.certificate + root.key).split(separator: "\n").map(String.init)
+                let pair: JSONObject = ["certificate": .string(root.certificate), "key": .string(root.key)]
+                return CommandOutput.show(pair, as: lines, isJSON: json)
             }
             let root = kit.authority == nil ? "without" : "with"
             let title = "The kit of \(kit.cell)/\(kit.node), written at \(kit.written), \(root) the key of the root CA:"
-            for line in [title] + ([kit.configuration] + kit.files).map({ "  \($0.path)" }) {
-                print(line)
-            }
+            let paths: [String] = ([kit.configuration] + kit.files).map(\.path)
+            var result: JSONObject = [
+                "cell": .string(kit.cell), "node": .string(kit.node), "written": .string("\(kit.written)"),
+                "hasRootKey": .bool(kit.authority != nil), "files": .array(paths.map(JSONValue.string)),
+            ]
+            result["id"] = kit.secret.map { .string("\($0.recipient.id)") }
+            CommandOutput.show(result, as: [title] + paths.map { "  \($0)" }, isJSON: json)
             // Scripts read the lines above.
             let id: String? = kit.secret.map {
                 "Its ID is \($0.recipient.id). `busbar recover` takes later files from the backup."

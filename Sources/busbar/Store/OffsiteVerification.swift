@@ -27,16 +27,19 @@ struct OffsiteVerification: ParsableArguments {
         }
     }
 
-    func run(_ url: BucketURL, config: String?) throws {
+    func run(_ url: BucketURL, config: String?, isJSON: Bool) throws {
         guard let kit else {
-            return try verify(OffsiteBackup(url, config: config ?? "", options: bucket, isReadOnly: true))
+            return try verify(
+                OffsiteBackup(url, config: config ?? "", options: bucket, isReadOnly: true),
+                isJSON: isJSON
+            )
         }
         let given: RecoveryKit = try RecoveryKit(file: kit, opening: "\(url)")
         let source: RecoverySource = try RecoverySource("\(url)", kit: given, options: bucket, isReadOnly: true)
-        if case .bucket(let backup) = source.place { try verify(backup) }
+        if case .bucket(let backup) = source.place { try verify(backup, isJSON: isJSON) }
     }
 
-    private func verify(_ backup: OffsiteBackup) throws {
+    private func verify(_ backup: OffsiteBackup, isJSON: Bool) throws {
         var (objects, shown) = (0, ContinuousClock.now)
         let report = try backup.repository.verify {
             objects += 1
@@ -44,14 +47,23 @@ struct OffsiteVerification: ParsableArguments {
             shown = .now
             StandardStreams.say("Objects: \(objects)")
         }
+        var lines: [String] = []
+        var spans: [JSONValue] = []
         for span in report.spans {
-            let times = "\(CivilTime(span.first).iso8601) to \(CivilTime(span.last.time).iso8601)"
-            print("Can be restored: \(times), of incarnation \(span.last.incarnation)")
+            let (first, last) = (CivilTime(span.first).iso8601, CivilTime(span.last.time).iso8601)
+            lines.append("Can be restored: \(first) to \(last), of incarnation \(span.last.incarnation)")
+            spans.append(.object(["from": .string(first), "to": .string(last)]))
         }
-        for gap in report.gaps { print("Gap, which a checkpoint has closed: \(gap)") }
-        for damage in report.damage { print("Damaged: \(damage)") }
+        lines +=
+            report.gaps.map { "Gap, which a checkpoint has closed: \($0)" } + report.damage.map { "Damaged: \($0)" }
+        let result: JSONObject = [
+            "backup": .string("\(backup.url)"), "isWhole": .bool(report.damage.isEmpty && !spans.isEmpty),
+            "restorable": .array(spans), "gaps": .array(report.gaps.map { .string("\($0)") }),
+            "damage": .array(report.damage.map { .string("\($0)") }),
+        ]
+        CommandOutput.show(result, as: lines, isJSON: isJSON)
         guard report.damage.isEmpty else { throw RestoreFailure("\(backup.url) is corrupt") }
         guard !report.spans.isEmpty else { throw RestoreFailure("\(backup.url) has no complete checkpoint yet") }
-        print("\(backup.url) is whole. Checkpoints: \(report.checkpoints)")
+        if !isJSON { print("\(backup.url) is whole. Checkpoints: \(report.checkpoints)") }
     }
 }

@@ -60,11 +60,13 @@ struct OpenedBackup {
     }
 
     /// Checks that a kit's file or a configuration opens a backup whose checksums are right, or else says what it needs.
-    static func checkKeys(of found: Backup, kit file: String?, config: String?) throws {
+    /// Returns the sentence that tells what opens it; nil if nothing was tried.
+    static func checkKeys(of found: Backup, kit file: String?, config: String?) throws -> String? {
         guard !found.manifest.isSealed || file != nil || config != nil else {
-            return StandardStreams.say(
+            StandardStreams.say(
                 "The backup is sealed, because a kit was replaced. Add --kit to check that a kit opens it."
             )
+            return nil
         }
         do {
             let kit: RecoveryKit? = try file.map { try RecoveryKit(file: $0, opening: found.path) }
@@ -72,12 +74,15 @@ struct OpenedBackup {
             if found.manifest.isSealed { try opened.backup.verify() }
             if let file, let kit {
                 _ = try RecoverySource(found.path, kit: kit, options: BucketOptions.parse([]), isReadOnly: true)
-                return print("\(file) opens it.")
+                return "\(file) opens it."
             }
-            guard let wrapped: WrappedStoreKey = try opened.wrappedKey() else { return }
-            guard let config else { return StandardStreams.say(RootKeyCheck.reminder(wrapped.rootKey)) }
+            guard let wrapped: WrappedStoreKey = try opened.wrappedKey() else { return nil }
+            guard let config else {
+                StandardStreams.say(RootKeyCheck.reminder(wrapped.rootKey))
+                return nil
+            }
             try RootKeyCheck.open(wrapped, with: config)
-            print("A root key of \(config) opens it.")
+            return "A root key of \(config) opens it."
         } catch let error as StoreError {
             throw RestoreFailure(error.message)
         }

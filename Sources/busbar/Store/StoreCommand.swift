@@ -3,6 +3,7 @@ import ArgumentParser
 import Backups
 import CellMember
 import EmbeddedStore
+import EventModel
 import NodeSettings
 import NodeSupport
 import RetainedBuses
@@ -54,6 +55,14 @@ struct StoreCommand: AsyncParsableCommand {
         }
     }
 
+    private static func show(corruption: [(file: String, detail: String)], as lines: [String], isJSON: Bool) {
+        let findings: [JSONValue] = corruption.map {
+            .object(["file": .string($0.file), "detail": .string($0.detail)])
+        }
+        let result: JSONObject = ["isIntact": .bool(findings.isEmpty), "corruption": .array(findings)]
+        CommandOutput.show(result, as: lines, isJSON: isJSON)
+    }
+
     struct Check: AsyncParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "check",
@@ -64,26 +73,28 @@ struct StoreCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var location: Location
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
 
         func run() async throws {
             let directory = try location.directory()
             let report = try prepare(directory, location).report
             guard !report.findings.isEmpty else {
-                print("The store in \(directory) is intact.")
+                show(corruption: [], as: ["The store in \(directory) is intact."], isJSON: json)
                 if let advice = RootKeyCheck.advice(forStoreIn: directory, file: location.config) {
                     StandardStreams.say(advice)
                 }
                 return
             }
-            if CellDirectory.exists(in: directory) {
-                for finding in report.findings { print("Corrupt: \(finding.file): \(finding.detail)") }
-                print(
+            let lines: [String] =
+                CellDirectory.exists(in: directory)
+                ? report.findings.map { "Corrupt: \($0.file): \($0.detail)" } + [
                     "Start this member and run 'busbar store scrub' on it. It then gets a copy of an intact member's store."
-                )
-            } else {
-                for line in report.lines { print(line) }
-                print("Nothing was changed. Run 'busbar store repair' to keep all readable data, or restore a backup.")
-            }
+                ]
+                : report.lines + [
+                    "Nothing was changed. Run 'busbar store repair' to keep all readable data, or restore a backup."
+                ]
+            show(corruption: report.findings.map { ($0.file, $0.detail) }, as: lines, isJSON: json)
             throw corrupt
         }
     }
@@ -150,12 +161,17 @@ struct StoreCommand: AsyncParsableCommand {
             )
         )
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
+
+        var groupOutput: GroupOutput { json ? .json : .text }
 
         func run() async throws {
             let client = try node.client(.node)
             let started = try client.call(\.scrub, .with { _ in })
             var view = started
+            var lines: [String] = []
             while view.lastScrub < started.scrub ?? 0 {
                 try await Task.sleep(for: .milliseconds(100))
                 do {
@@ -167,16 +183,19 @@ struct StoreCommand: AsyncParsableCommand {
                     }
                     view = next
                 } catch  where !view.corruption.isEmpty {
-                    print("The node stopped before the scrub ended. A member of a cell restarts when it heals.")
+                    lines.append("The node stopped before the scrub ended. A member of a cell restarts when it heals.")
                     break
                 }
             }
-            for finding in view.corruption { print("Corrupt: \(finding.file): \(finding.detail)") }
-            guard view.corruption.isEmpty else { throw corrupt }
+            guard view.corruption.isEmpty else {
+                lines += view.corruption.map { "Corrupt: \($0.file): \($0.detail)" }
+                show(corruption: view.corruption.map { ($0.file, $0.detail) }, as: lines, isJSON: json)
+                throw corrupt
+            }
             if let error = view.scrubError {
                 throw BackupCommand.Failure(description: "The scrub failed: \(error)")
             }
-            print("The store is intact.")
+            show(corruption: [], as: ["The store is intact."], isJSON: json)
         }
     }
 }

@@ -27,6 +27,10 @@ enum NamedSubscription {
         if given == nil, !text.isRetainedName { try Self.validate(text) }
         let home: SubscriptionCalls = try calls(given?.region)
         let parts: SubscriberParts = SubscriberParts(name: given?.name ?? text, home: home)
+        if given == nil, let bus, ARN(bus) == nil, let found = try Self.search(parts, onBusNamed: bus, calls: calls) {
+            self = found
+            return
+        }
         switch try bus.map({ try NamedBus($0, home) }) {
         case .classic(let classic):
             try Self.validate(text)
@@ -40,17 +44,24 @@ enum NamedSubscription {
             }
             self = .retained(SubscriberControl(parts: parts, arn: given ?? found?.arn))
         case nil where given != nil: self = .retained(SubscriberControl(parts: parts, arn: given))
-        case nil: self = try Self.search(parts, calls: calls)
+        case nil:
+            let found: NamedSubscription? = try Self.search(parts, onBusNamed: nil, calls: calls)
+            self = found ?? .retained(SubscriberControl(parts: parts, arn: nil))
         }
     }
 
-    private static func search(_ parts: SubscriberParts, calls: Calls) throws -> NamedSubscription {
-        let classic: BusAddress? = try classicBus(of: parts.name, parts.home)
+    /// The bus may be that of any account.
+    private static func search(_ parts: SubscriberParts, onBusNamed bus: String?, calls: Calls) throws
+        -> NamedSubscription?
+    {
+        var classic: BusAddress? = try classicBus(of: parts.name, parts.home)
         var found: FoundSubscriber?
         do throws(CallFailure) { found = try parts.find() } catch {
-            guard error.isUnavailable, classic != nil else { throw error }
+            guard error.isUnavailable, classic != nil || bus != nil else { throw error }
         }
-        guard let classic else { return .retained(SubscriberControl(parts: parts, arn: found?.arn)) }
+        if let bus, classic?.name != bus { classic = nil }
+        if let bus, found.flatMap({ RetainedBusARN($0.bus) })?.name != bus { found = nil }
+        guard let classic else { return found.map { .retained(SubscriberControl(parts: parts, arn: $0.arn)) } }
         guard let found else {
             return .classic(try SubscriptionParts(parts.name, on: classic, home: parts.home, calls: calls))
         }

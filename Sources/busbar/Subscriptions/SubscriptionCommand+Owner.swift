@@ -4,6 +4,7 @@ import RetainedModel
 import RuleCatalog
 import SansIO
 import StackCalls
+import StackResources
 import TypedInput
 
 /// The commands of the owner of a bus.
@@ -87,9 +88,9 @@ extension SubscriptionCommand {
             discussion: "Its account can create another one until you `disallow` it."
         )
 
-        @Argument(help: "The ARN of the subscriber, or its name together with --bus.")
+        @Argument(help: "The name or the ARN of the subscriber.")
         var subscriber: String
-        @Option(help: "The name or the ARN of your bus.")
+        @Option(help: "The name or the ARN of your bus, if the subscriber's name is not enough.")
         var bus: String?
         @Flag(help: "Do not ask.")
         var yes: Bool = false
@@ -118,7 +119,15 @@ extension SubscriptionCommand {
         private func find(_ calls: SubscriptionCalls) throws -> SubscriberARN {
             guard let bus else {
                 if let arn = SubscriberARN(subscriber) { return arn }
-                throw ValidationError("Give the ARN of the subscriber, or its name and --bus.")
+                let all: [String] = try calls.caller.list(.eventsV2, "ListEventBuses", items: "EventBuses")
+                    .compactMap { $0.object?["EventBusArn"]?.string.flatMap { RetainedBusARN($0) } }
+                    .filter { $0.account == calls.account }.flatMap { try calls.subscribers(of: $0) }
+                    .filter { $0["state"] != "revoked" }.compactMap { $0["subscriber"]?.string }
+                let chosen: String = try NameChoice.one("subscriber", named: subscriber, among: all) {
+                    SubscriberARN($0)?.name ?? ""
+                }
+                guard let arn = SubscriberARN(chosen) else { throw ValidationError("Name a subscriber.") }
+                return arn
             }
             let address: RetainedBusARN = try NamedBus(bus, calls).retained(for: "revoke", calls)
             let found: [SubscriberARN] = try calls.subscribers(of: address)
@@ -149,7 +158,7 @@ extension SubscriptionCommand {
             discussion: "This sets the tag busbar:when-full of the rule, which only the owner of the bus may do."
         )
 
-        @Argument(help: "The ARN of the subscriber's rule on your bus.")
+        @Argument(help: "The name or the ARN of the subscriber's rule on your bus.")
         var rule: String
         @Argument(
             help: "With dropOldest, its oldest events are deleted. With refuseNew, your publishers are refused."
@@ -161,15 +170,26 @@ extension SubscriptionCommand {
             guard SubscriberARN(rule) == nil else {
                 throw ValidationError("A subscriber of a retained bus has no share. The retention of the bus decides.")
             }
-            guard let arn = ARN(rule), arn.service == "events", arn.resource.hasBytePrefix("rule/") else {
+            let given: ARN? = ARN(rule)
+            guard given.map({ $0.service == "events" && $0.resource.hasBytePrefix("rule/") }) ?? true else {
                 throw ValidationError(
-                    "Give the ARN of a rule, such as arn:aws:events:us-east-1:111122223333:rule/BUS/NAME."
+                    "Give the name or the ARN of a rule, such as arn:aws:events:us-east-1:111122223333:rule/BUS/NAME."
                 )
             }
-            let calls: SubscriptionCalls = try options.calls(in: arn.region)
+            let calls: SubscriptionCalls = try options.calls(in: given?.region)
+            let rule: String = given == nil ? try find(calls) : rule
             let tag: JSONValue = .object(["Key": "busbar:when-full", "Value": .string(behavior.rawValue)])
             try calls.change(.events, "TagResource", ["ResourceARN": .string(rule), "Tags": .array([tag])])
             calls.conclude("The rule now has \(behavior.rawValue).")
+        }
+
+        private func find(_ calls: SubscriptionCalls) throws -> String {
+            let rules: [String] = try calls.caller.list(.events, "ListEventBuses", items: "EventBuses")
+                .compactMap { $0.object?["Name"] }.flatMap {
+                    try calls.inspect("ListSubscribers", ["bus": $0], "rules")
+                }
+                .compactMap { $0["rule"]?.string }
+            return try NameChoice.one("subscriber's rule", named: rule, among: rules)
         }
     }
 }

@@ -11,7 +11,7 @@ extension SubscriptionCommand {
     struct Address: ParsableArguments {
         @Argument(help: "The name of the subscription, or the ARN of a subscriber.")
         var name: String
-        @Option(help: "The ARN of its bus, if the name alone is not enough.")
+        @Option(help: "The name or the ARN of its bus, if its own name is not enough.")
         var bus: String?
 
         func find(_ options: SubscriptionChangeOptions) throws -> NamedSubscription {

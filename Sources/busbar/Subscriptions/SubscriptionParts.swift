@@ -8,7 +8,7 @@ import StackCalls
 /// The rule on the owner's bus sends to an inbox: a bus of the subscriber for this subscription alone, so that overlapping patterns
 /// cannot mix. One rule there sends everything on. Both rules use one role, so the receiver needs no policy.
 struct SubscriptionParts: SubscriptionResources {
-    static let prefix: String = "subscription-"
+    static let prefix: String = ResourceSearch.inboxPrefix
     static let targetID: JSONValue = "subscription"
 
     let name: String

@@ -58,6 +58,8 @@ struct BenchCommand: AsyncParsableCommand {
         @Option(help: "The simulated time that is measured, 1 to 86400.")
         var seconds: Int = 120
 
+        @OptionGroup var output: OnlyJSONOption
+
         func validate() throws {
             guard (2...1_000).contains(cells), (1...50_000).contains(edges), (1...86_400).contains(seconds) else {
                 throw ValidationError("--cells must be 2 to 1000, --edges 1 to 50000, and --seconds 1 to 86400.")

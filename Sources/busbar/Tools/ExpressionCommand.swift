@@ -32,6 +32,9 @@ struct ExpressionCommand: AsyncParsableCommand {
         @Flag(help: "Also tell how many steps the evaluation took.")
         var steps: Bool = false
 
+        @Flag(help: "Print a JSON object with the result as text, and the steps.")
+        var json: Bool = false
+
         func run() async throws {
             let form: EventExpression = try compile(try PolicyCommand.read(expression))
             let now: Timestamp = .system
@@ -43,6 +46,9 @@ struct ExpressionCommand: AsyncParsableCommand {
             let input: ExpressionInput = ExpressionInput(events, now: now, seed: .random(in: .min ... .max))
             switch form.expression.evaluate(input, limits: .maximum) {
             case .failure(let error): throw report(error, in: form.expression.template)
+            case .success(let result) where json:
+                let text: JSONValue = .string(String(decoding: result.bytes, as: UTF8.self))
+                CommandOutput.show(["result": text, "steps": .integer(result.steps)], as: [], isJSON: true)
             case .success(let result):
                 try StandardStreams.export(result.bytes[...] + [0x0A])
                 if steps { print("\(result.steps) steps of \(ExpressionLimits.maximum.steps)") }

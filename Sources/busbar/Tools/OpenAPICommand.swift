@@ -9,5 +9,7 @@ struct OpenAPICommand: ParsableCommand {
         discussion: "It needs no node. A running node serves the document of its own release at /openapi.json."
     )
 
+    @OptionGroup var output: OnlyJSONOption
+
     func run() throws { print(JSONValue.object(try OpenAPIDocument.generated.get()).text) }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EventModel
 import EventPattern
 import NodeSettings
 
@@ -27,6 +28,9 @@ struct PatternCommand: AsyncParsableCommand {
         @Flag(help: "Refuse an event that lacks a field that AWS requires, as `strictCompatibility` does.")
         var strict = false
 
+        @Flag(help: "Print the result as a JSON object.")
+        var json: Bool = false
+
         func run() async throws {
             let text = try PolicyCommand.read(pattern)
             let bytes = Array(try PolicyCommand.read(event).utf8)
@@ -44,10 +48,11 @@ struct PatternCommand: AsyncParsableCommand {
             } catch {
                 throw ValidationError("The event is not a JSON object: \(error.words(in: bytes)).")
             }
-            print(matches ? "match" : "no match")
-            if explain, let verdicts = try? parsed.verdicts(bytes) {
-                for verdict in verdicts { print(verdict) }
-            }
+            var fields: [String] = []
+            if explain, let verdicts = try? parsed.verdicts(bytes) { fields = verdicts.map { "\($0)" } }
+            var result: JSONObject = ["matches": .bool(matches)]
+            if explain { result["fields"] = .array(fields.map(JSONValue.string)) }
+            CommandOutput.show(result, as: [matches ? "match" : "no match"] + fields, isJSON: json)
             if !matches { throw ExitCode(1) }
         }
     }

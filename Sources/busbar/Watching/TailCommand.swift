@@ -72,7 +72,11 @@ struct TailCommand: SharedCommand {
 
     func run() async throws {
         if let account { try AccountID.argument(account) }
-        let (first, name): (any TailSource, String) = try begin()
+        let (first, name): (any TailSource, String) = try naming(
+            bus ?? "default",
+            as: [.classicBus, .retainedBus],
+            begin
+        )
         var source: any TailSource = first
         StandardStreams.advise(onPattern: pattern)
         if !json { StandardStreams.say("Events of \(name). Ctrl-C ends.") }

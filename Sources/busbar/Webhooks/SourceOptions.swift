@@ -7,7 +7,14 @@ extension ClientOptions {
     /// Calls an operation on sources or destinations.
     func call(_ operation: String, _ input: JSONObject) throws -> JSONObject {
         var calls: SignedCalls = try calls(.sources)
-        return try calls.call(operation, input)
+        guard let name = input["Name"]?.string, !operation.hasPrefix("Create") else {
+            return try calls.call(operation, input)
+        }
+        let kinds: KeyValuePairs<String, ResourceSearch.Kind> = [
+            "ApiDestination": .webhook, "Destination": .destination, "Connection": .connection,
+        ]
+        let kind: ResourceSearch.Kind = kinds.first { operation.contains($0.key) }?.value ?? .source
+        return try tenant.naming(name, as: [kind], authority: ca) { try calls.call(operation, input) }
     }
 }
 

@@ -182,7 +182,7 @@ import Testing
         route(to: "late")
         var id = try put("shop")
         #expect(try story(id).cause.text.hasSuffix("The event is in the dead-letter queue dead."))
-        #expect(try story(id).cause.advice.hasSuffix("busbar dlq redrive dead --rule r --event \(id)"))
+        #expect(try story(id).cause.advice.hasSuffix("busbar dlq redrive \(arn("dead")) --rule r --event \(id)"))
         let letter = try #require(scene.drain("dead").first)
         var told = try story(id)
         #expect(told.cause.kind == .targetMissing && targets(told).map(\.received) == [[]])

@@ -47,7 +47,9 @@ import Testing
         #expect(texts(.name, in: story.cause.diagnosis) == ["broken", "gone", "dead"])
         #expect(story.cause.diagnosis.parts.compactMap(\.arn) == [rule, gone, dead])
         #expect(
-            texts(.command, in: story.cause.guidance) == ["busbar dlq redrive dead --rule broken --event \(story.id)"]
+            texts(.command, in: story.cause.guidance) == [
+                "busbar dlq redrive \(dead) --rule broken --event \(story.id)"
+            ]
         )
         #expect(
             story.cause.remedies == [
@@ -68,8 +70,8 @@ import Testing
     @Test func aLetterWithoutTheEventIsRedrivenByItsOwnID() {
         let letter = PlacedMessage(queue: "arn", letterID: "L")
         let cause = EventStory.Cause(kind: .targetRefused, text: "", advice: "fix it.")
-            .offeringToRedrive(letter, from: "dead", of: nil, EventStory.Arrival(bus: "", sender: ""))
-        #expect(cause.advice.hasSuffix("busbar dlq redrive dead --id L"))
+            .offeringToRedrive(letter, of: nil, EventStory.Arrival(bus: "", sender: ""))
+        #expect(cause.advice.hasSuffix("busbar dlq redrive arn --id L"))
         #expect(cause.remedies == [Remedy(action: .redrive, resource: "arn", selection: .letter("L"))])
     }
 
@@ -77,8 +79,8 @@ import Testing
         var arrival = EventStory.Arrival(bus: "", sender: "")
         arrival.id = "ref-9f3c01aa5be27d10"
         let cause = EventStory.Cause(kind: .targetRefused, text: "", advice: "fix it.")
-            .offeringToRedrive(PlacedMessage(queue: "arn"), from: "dead", of: nil, arrival)
-        #expect(cause.advice.hasSuffix("busbar dlq peek dead") && cause.remedies.isEmpty)
+            .offeringToRedrive(PlacedMessage(queue: "arn"), of: nil, arrival)
+        #expect(cause.advice.hasSuffix("busbar dlq peek arn") && cause.remedies.isEmpty)
     }
 
     @Test func aBusWithoutARuleAndARuleWithoutATargetOfferToAddThem() throws {

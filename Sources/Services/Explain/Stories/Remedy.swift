@@ -58,10 +58,9 @@ extension EventStory.Cause {
         return cause
     }
 
-    /// Ends the advice with a redrive of this event alone. `queue` is the letter's queue as the command names it.
+    /// Ends the advice with a redrive of this event alone. It names the ARN, because other accounts may use the queue's name.
     func offeringToRedrive(
         _ letter: PlacedMessage,
-        from queue: String,
         of rule: EventStory.RulePart?,
         _ arrival: EventStory.Arrival
     ) -> Self {
@@ -70,11 +69,11 @@ extension EventStory.Cause {
         guard letter.letterID != nil || EventStory.isID(arrival.id) else {
             cause.guidance =
                 "\(prose: guidance.sentence) Then find its letter, and redrive that with \(code: "--id"): "
-                + "\(command: "busbar dlq peek \(queue)")"
+                + "\(command: "busbar dlq peek \(letter.queue)")"
             return cause
         }
         var remedy: Remedy = Remedy(action: .redrive, resource: letter.queue)
-        var command: String = "busbar dlq redrive \(queue)"
+        var command: String = "busbar dlq redrive \(letter.queue)"
         if let id = letter.letterID {
             remedy.selection = .letter(id)
             command += " --id \(id)"

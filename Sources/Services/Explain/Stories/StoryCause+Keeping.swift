@@ -38,7 +38,6 @@ extension StoryCause {
         }
         var ruleOfBus: EventStory.RulePart?
         if case .bus? = queue.keptOrigin { ruleOfBus = rule }
-        // Every account and region has a kept queue of this name.
-        return cause.offeringToRedrive(letter, from: letter.queue, of: ruleOfBus, arrival)
+        return cause.offeringToRedrive(letter, of: ruleOfBus, arrival)
     }
 }

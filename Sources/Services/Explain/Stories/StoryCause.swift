@@ -261,7 +261,7 @@ extension StoryCause {
                         " The event was in the dead-letter queue \(name: name, of: letter.queue), but \(end)."
                 } else {
                     cause.diagnosis += " The event is in the dead-letter queue \(name: name, of: letter.queue)."
-                    return (0, cause.offeringToRedrive(letter, from: name, of: rule, arrival))
+                    return (0, cause.offeringToRedrive(letter, of: rule, arrival))
                 }
             } else {
                 cause.diagnosis +=
@@ -281,10 +281,7 @@ extension StoryCause {
         case .waiting where SuspensionNotice.matches(target.message): return (1, suspended(target))
         case .waiting where target.isPaused:
             let text: Prose = "The event waits for \(place: target.arn): \(quote: target.message)"
-            let advice: Prose =
-                target.message == RulePause.reason
-                ? "use \(code: "`busbar subscription resume`"), or remove the tag. The event does not expire meanwhile."
-                : "resume it, in the console or with \(code: "`busbar destination resume`"). The event does not expire meanwhile."
+            let advice: Prose = "\(prose: resumption(of: target, rule)) The event does not expire meanwhile."
             return (1, Cause(kind: .throttled, text: text, advice: advice))
         case .waiting where target.blocker != nil || target.awaitsEarlierRevision:
             return (1, inOrder(target, rule, arrival))
@@ -374,16 +371,35 @@ extension StoryCause {
         }
     }
 
+    private func resumption(of target: EventStory.TargetPart, _ rule: EventStory.RulePart) -> Prose {
+        guard target.message != RulePause.reason else {
+            guard let name = rule.name.wholeMatch(of: /subscription-(.+)/)?.1 else {
+                return "remove the tag \(code: RulePause.tag) from the rule."
+            }
+            return "use \(code: "`busbar subscription resume \(name)`"), or remove the tag."
+        }
+        let isWebhook: Bool = ARN(target.arn)?.resource.hasPrefix("api-destination/") == true
+        let command: String =
+            "busbar destination resume \(destinationName(of: target))\(isWebhook ? " --kind api" : "")"
+        let connection: Prose = isWebhook ? " Its connection may be paused too." : ""
+        return "resume it, in the console or with \(code: "`\(command)`").\(prose: connection)"
+    }
+
+    private func destinationName(of target: EventStory.TargetPart) -> Substring {
+        ARN(target.arn)?.resource.split(separator: "/").dropFirst().first ?? "NAME"
+    }
+
     /// The setting of an API destination that may avoid its failure, as a further sentence.
     private func tuning(of target: EventStory.TargetPart) -> Prose {
         guard ARN(target.arn)?.resource.hasPrefix("api-destination/") == true else { return "" }
+        let command: String = "busbar destination settings \(destinationName(of: target))"
         if target.code == "TIMEOUT" {
-            return " If it needs more time, use \(code: "`busbar destination settings --timeout`")."
+            return " If it needs more time, use \(code: "`\(command) --timeout SECONDS`")."
         }
         guard target.code == "ERROR_FROM_TARGET", target.outcome != .waiting, target.attempts.count == 1 else {
             return ""
         }
-        return " To retry further statuses, use \(code: "`busbar destination settings --retry-statuses`")."
+        return " To retry further statuses, use \(code: "`\(command) --retry-statuses LIST`")."
     }
 
     /// A refusal by policies; nil for targets whose policies are not known here.
