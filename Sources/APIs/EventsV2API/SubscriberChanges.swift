@@ -81,7 +81,7 @@ struct SubscriberChanges {
             return respond(.success(SubscriberReads.outline(of: other)))
         }
         try checkTarget(of: record)
-        scope.subscribers.create(record) {
+        scope.subscribers.create(record, by: call.keyUser) {
             respond($0.map(SubscriberReads.outline).mapError { AWSError($0, of: name) })
         }
     }
@@ -124,6 +124,11 @@ struct SubscriberChanges {
         // Whoever may update a subscriber can stop or describe it.
         guard hasNewFilter || isChanged || request.isRunning == true && !former.isRunning else { return }
         if !hasNewFilter { try authority.checkDecrypting(former.bus) }
+        // The cell of the bus may be away, so the key is the one that it has named last.
+        let key: FeedKey? = scope.subscribers.knownStatus(of: former.arn)?.feed?.key
+        if let refusal = key?.refusal(of: update.call.keyUser, on: former.bus, in: router.context) {
+            throw AWSError(refusal: refusal)
+        }
         try authority.checkDeliveries(of: configuration, isPassed: request.role != nil, hasNewEnds: isChanged)
     }
 
@@ -140,6 +145,7 @@ struct SubscriberChanges {
         scope.subscribers.update(
             former.arn,
             skipsBacklog: update.fields.skipsBacklog && wanted.isRunning && !former.isRunning,
+            by: update.call.keyUser,
             { $0 = wanted },
             completion: { respond($0.map(SubscriberReads.outline).mapError { AWSError($0, of: former.arn.name) }) }
         )

@@ -71,6 +71,8 @@ package struct FeedStatus: Equatable, Sendable {
     package var oldestTime: Timestamp?
     /// When the retention deletes that event; nil if the log is held for the subscriber, or at the head.
     package var expiry: Timestamp?
+    /// The tenant's key of the bus; nil for none.
+    package var key: FeedKey?
 
     package init(position: BusPosition, head: BusPosition, oldestTime: Timestamp? = nil, expiry: Timestamp? = nil) {
         (self.position, self.head, self.oldestTime, self.expiry) = (position, head, oldestTime, expiry)

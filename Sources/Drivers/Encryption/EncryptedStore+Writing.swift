@@ -69,12 +69,13 @@ extension EncryptedStore {
             if send.isShortLived { appendsToShare = RecentAppends.maximumAppends }
             var encrypted = send
             let id = currentKey(of: .queue(send.queue))
+            let owner: ((QueueMessage) -> KeyedResource?)? = ring?.hasBindings == true ? messageOwners(send.queue) : nil
             for index in send.messages.indices {
                 let (key, content) = (send.messages[index].key, send.messages[index].content)
                 encrypted.messages[index].stored = try encrypt(
                     content,
                     at: .message(queue: send.queue, key),
-                    under: id,
+                    under: owner?(send.messages[index]).flatMap { ring?.usableKey(of: $0) } ?? id,
                     sharing: sharesCiphertext || send.isShortLived ? key.major : nil
                 )
             }

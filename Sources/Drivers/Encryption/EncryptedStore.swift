@@ -8,6 +8,8 @@ import StorePorts
 package final class EncryptedStore {
     /// Finds the resource that owns a queue, a target or an archive; nil for data of the node.
     package var resource: (StorePlace) -> KeyedResource? = { _ in nil }
+    /// For a queue whose messages can belong to other resources, finds the resource of each; nil for other queues.
+    package var messageOwners: (_ queue: UInt64) -> ((QueueMessage) -> KeyedResource?)? = { _ in nil }
     package internal(set) var status: EncryptionStatus = EncryptionStatus()
 
     let base: any StorePort

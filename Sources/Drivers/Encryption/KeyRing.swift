@@ -1,4 +1,5 @@
 import EventModel
+import PeerProtocol
 import SansIO
 import ServiceKit
 
@@ -50,6 +51,23 @@ package final class KeyRing {
     }
 
     func currentRow(of resource: KeyedResource) -> ResourceKey? { current[resource] }
+
+    /// The stored data key for new data of a resource; nil if it has none, or that is erased.
+    func usableKey(of resource: KeyedResource) -> DataKeyID? {
+        isErased(resource) ? nil : current[resource].map(Self.id)
+    }
+
+    /// The piece that lets another cell encrypt the data of a resource before the customer key has moved; nil without a usable key.
+    ///
+    /// There, only the encryption of the row protects the data key, until the move replaces that row.
+    package func piece(aheadOf resource: KeyedResource) -> MovePiece? {
+        guard let row = current[resource], var record = table[row],
+            case .success(let plain) = Result(catching: { try material(of: Self.id(row)) })
+        else { return nil }
+        (record.customerKey, record.material) = (nil, plain)
+        let entry: MoveEntry = MoveEntry(key: row.text, value: JSONValue.object(record.object).bytes)
+        return .service(name: table.name, format: table.format, [entry])
+    }
 
     func storedKeys(of resource: KeyedResource) -> [DataKeyID] { (byResource[resource] ?? []).map(Self.id) }
 

@@ -11,7 +11,13 @@ final class KeyLifecycle: DurableService {
     /// The wall clock can be wrong at a start. This is the operator's time to correct it before a loaded key is deleted.
     private static let minimumRunningTime: Duration = .seconds(12 * 3_600)
 
-    let name: String = "kms-lifecycle"
+    /// An empty piece, which only an encrypted cell adopts.
+    static let guardPiece: MovePiece = .service(name: serviceName, format: serviceFormat, [])
+    private static let serviceName: String = "kms-lifecycle"
+    private static let serviceFormat: UInt8 = 1
+
+    let name: String = KeyLifecycle.serviceName
+    let format: UInt8 = KeyLifecycle.serviceFormat
     private let catalog: KeyCatalog
     private var storage: ResourceStorage { catalog.storage }
     private var clock: any ClockPort { storage.clock }
@@ -127,17 +133,25 @@ final class KeyLifecycle: DurableService {
         return { activity }
     }
 
-    /// Sends an empty piece ahead of the key material, which only an encrypted cell adopts.
+    /// Sends the guard ahead of the key material.
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .prerequisites, catalog.encryption.status.phase != .off,
             !catalog.keys.keys(of: move.account).isEmpty
         else { return [] }
-        return [.piece(.service(name: name, format: format, []))]
+        return [.piece(Self.guardPiece)]
     }
 
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         guard catalog.encryption.status.phase == .off else { return completion(.success(())) }
         let text = "the account has KMS keys, and the new cell is not encrypted: run `busbar encryption enable` there"
         completion(.failure(MoveFault(text)))
+    }
+}
+
+extension KeyCatalog {
+    /// The steps that must precede the data of a resource which is copied while its account is served; nil if it cannot be copied yet.
+    package func steps(aheadOf resource: KeyedResource) -> [ExportStep]? {
+        guard key(of: resource) != nil else { return [] }
+        return ring.piece(aheadOf: resource).map { [.piece(KeyLifecycle.guardPiece), .piece($0)] }
     }
 }

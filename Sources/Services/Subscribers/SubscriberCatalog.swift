@@ -1,6 +1,7 @@
 import Authorization
 import BusFeeds
 import EventModel
+import KeyManagement
 import RetainedModel
 import Router
 import SansIO
@@ -62,8 +63,12 @@ package final class SubscriberCatalog {
     /// The bytes of events that subscribers have read, and that are not attempted yet.
     package var waitingBytes: Int { pumps.host.budget.waitingBytes }
 
-    /// Attaches a subscriber to its bus, whose policy must allow that, and stores it.
-    package func create(_ record: SubscriberRecord, completion: @escaping Completion<SubscriberRecord>) {
+    /// Attaches a subscriber to its bus, whose policy must allow that, and stores it. The caller must not be denied the bus's key.
+    package func create(
+        _ record: SubscriberRecord,
+        by caller: KeyUser? = nil,
+        completion: @escaping Completion<SubscriberRecord>
+    ) {
         let key: ResourceKey = ResourceKey(record.arn)
         if let existing = table[key] { return completion(.failure(.alreadyExists(existing))) }
         do throws(ResourceError) { _ = try table.prepare(record, at: key) } catch {
@@ -81,6 +86,7 @@ package final class SubscriberCatalog {
                 switch result {
                 case .failure(let refusal): finish(.failure(.refused(refusal)))
                 case .success(let status):
+                    if let error = denial(of: caller, on: record.bus, by: status) { return finish(.failure(error)) }
                     var record: SubscriberRecord = record
                     record.run = SubscriberRun(number: 0, origin: status.position, head: status.head)
                     commit(record, on: record.link) { [record] in finish($0.map { record }) }
@@ -94,18 +100,20 @@ package final class SubscriberCatalog {
     /// - Parameters:
     ///   - subscriber: which one.
     ///   - skipsBacklog: whether it goes on behind the newest event, as with the `ResumePosition` `LATEST`.
+    ///   - caller: who must not be denied the bus's key, if the filter changes.
     ///   - change: changes the record, and is called at once.
     ///   - completion: receives the stored record.
     package func update(
         _ subscriber: SubscriberARN,
         skipsBacklog: Bool = false,
+        by caller: KeyUser? = nil,
         _ change: (inout SubscriberRecord) throws(SubscriberError) -> Void,
         completion: @escaping Completion<SubscriberRecord>
     ) {
         guard var wanted = record(subscriber) else { return completion(.failure(.notFound)) }
         guard !wanted.isRevoked else { return completion(.failure(.revoked)) }
         do throws(SubscriberError) { try change(&wanted) } catch { return completion(.failure(error)) }
-        replace(with: wanted, at: skipsBacklog ? .latest : nil, completion: completion)
+        replace(with: wanted, at: skipsBacklog ? .latest : nil, by: caller, completion: completion)
     }
 
     /// Moves a subscriber to another point of the log. What waits in its retry queue stays there.
@@ -148,6 +156,7 @@ package final class SubscriberCatalog {
     private func replace(
         with wanted: SubscriberRecord,
         at point: StartingPoint?,
+        by caller: KeyUser? = nil,
         completion: @escaping Completion<SubscriberRecord>
     ) {
         let key: ResourceKey = ResourceKey(wanted.arn)
@@ -161,7 +170,9 @@ package final class SubscriberCatalog {
         }
         guard needsOwner else { return store(wanted, completion: finish) }
         pump.hold { [self] in
-            ask(needsPolicy ? .attach(wanted.attachment, .position(pump.safePosition)) : nil, wanted, finish) { _ in
+            ask(needsPolicy ? .attach(wanted.attachment, .position(pump.safePosition)) : nil, wanted, finish) {
+                attached in
+                if let error = self.denial(of: caller, on: wanted.bus, by: attached) { return finish(.failure(error)) }
                 self.ask(point.map(FeedRequest.seek), wanted, finish) { status in
                     var wanted: SubscriberRecord = wanted
                     if let status { wanted.run = wanted.run.next(at: status) }
@@ -169,6 +180,11 @@ package final class SubscriberCatalog {
                 }
             }
         }
+    }
+
+    /// Why a caller may not use the key that the owner has named.
+    private func denial(of caller: KeyUser?, on bus: RetainedBusARN, by status: FeedStatus?) -> SubscriberError? {
+        caller.flatMap { status?.key?.refusal(of: $0, on: bus, in: router.context) }.map(SubscriberError.refused)
     }
 
     private func ask(

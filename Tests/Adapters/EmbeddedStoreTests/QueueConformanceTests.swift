@@ -170,6 +170,15 @@ struct QueueConformanceTests {
     }
 
     @Test(arguments: StoreKind.allCases)
+    func parkingWritesItsRow(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        var parked = ParkedDelivery.sample(1, 8, due: 10)
+        parked.row = QueueSend.Row(key: "position/a", value: [7])
+        try test.park([parked])
+        #expect(try test.configuration("position/").map(\.value) == [[7]])
+    }
+
+    @Test(arguments: StoreKind.allCases)
     func sendingSettlesAndFinishes(kind: StoreKind) throws {
         let test = try StoreUnderTest(kind)
         let event = try test.append([.sample(1, targets: [7, 8])])[0]

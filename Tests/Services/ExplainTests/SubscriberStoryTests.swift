@@ -44,6 +44,7 @@ struct SubscriberStoryTests {
         #expect(outcomes.sorted() == ["bad false", "good true"])
         #expect(own.cause.text.hasPrefix("Subscriber bad could not deliver the event to queue work: The expression"))
         #expect(own.cause.text.contains("kept:subscriber/bad"))
+        #expect(own.lines.contains { $0.hasPrefix("    target \(work): ") })
         #expect(try story(for: RouterScene.b).arrivals.isEmpty)
     }
 }

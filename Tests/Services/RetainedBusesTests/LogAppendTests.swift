@@ -127,12 +127,13 @@ import Testing
     }
 
     @Test func theMemoryOfTheHeadIsBoundedAndFreed() throws {
-        scene.node.router.ledger.memory.limits[.backlogs] = 400_000
+        scene.node.router.ledger.memory.limits[.parsed] = 800_000
         for round in 0..<50 { try scene.publish(round * 50 + 1...round * 50 + 50) }
         #expect(try scene.log.host.recentBytes <= 120_000 && scene.log.recent(from: 2_451)?.count == 50)
+        #expect(try scene.node.router.ledger.memory.bytes(for: .parsed) == scene.log.host.recentBytes)
         #expect(try scene.numbers() == Array(1...2_500))
         scene.advance(by: .seconds(11))
-        #expect(try scene.log.host.recentBytes == 0)
+        #expect(try scene.log.host.recentBytes == 0 && scene.node.router.ledger.memory.bytes(for: .parsed) == 0)
     }
 
     /// Each acknowledged event is there once, at its sequence, and readers have seen nothing that is gone.

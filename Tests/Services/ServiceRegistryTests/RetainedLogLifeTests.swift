@@ -14,14 +14,14 @@ import Testing
 
 /// Retained logs on real stores, which compress and encrypt their blocks.
 @Suite struct RetainedLogLifeTests {
-    @Test func aMoveCopiesTheLogWhileTheAccountIsServed() throws {
+    @Test(arguments: [false, true]) func aMoveCopiesTheLogWhileTheAccountIsServed(hasKey: Bool) throws {
         try TestCluster.run { cluster in
             cluster.isEncrypted = true
             let account = cluster.accounts[0]
             let east = try TestNode("east", hosting: [account], in: cluster)
             let west = try TestNode("west", hosting: [], in: cluster)
             let client = TestClient(account, at: east)
-            try client.fillRetainedBus(key: nil)
+            try (hasKey ? ServiceFixture.retainedBusesWithKeys : ServiceFixture.retainedBuses).fill(client)
             let text = String(repeating: "x", count: 8_000)
             for _ in 0..<10 { try client.publish(Array(repeating: text, count: 100)) }
             let bus = try #require(client.retainedBus).arn

@@ -3,6 +3,7 @@ import BusFeeds
 import Delivery
 import EventModel
 import MemoryPorts
+import Queues
 import Router
 import SansIO
 import ServiceKit
@@ -141,6 +142,34 @@ import Testing
         try scene.update(arn) { $0.isRunning = true }
         scene.wait(1)
         #expect(scene.numbers(in: queue).sorted() == [1, 1, 2, 2, 3, 3, 4, 4])
+    }
+
+    @Test(arguments: ["", #","replay-name":"old""#])
+    func aRewoundEventPassesTheFIFOQueueOfARule(replay: String) throws {
+        let scene = try SubscriberScene()
+        let bus = scene.node.bus(of: RouterScene.b)
+        let group: JSONObject = ["SqsParameters": .object(["MessageGroupId": "g"])]
+        scene.node.putRule("r", pattern: #"{"source":["s"]}"#, on: bus, targets: [(scene.queue("q.fifo"), group)])
+        let arn = try scene.subscribe(to: bus.arn)
+        let envelope = """
+            {"version":"0","id":"00000000-0000-4000-8000-000000000001","detail-type":"t","source":"s","account":"\(RouterScene.a)",\
+            "time":"2026-01-01T00:00:00Z","region":"us-east-1"\(replay),"resources":[],"detail":{}}
+            """
+        var entry = PublishedEntry(data: Array(envelope.utf8)[...], contentType: "application/eventbridge+json")
+        entry.kind = (source: "s", detailType: "t")
+        let buses = scene.node.parts.retainedBuses
+        _ = try scene.result {
+            buses.publish([entry], to: scene.bus, by: RouterScene.a, contentBased: false, completion: $0)
+        }
+        .get()
+        for _ in 1...2 {
+            scene.wait(2)
+            _ = try scene.result { scene.subscribers.rewind(arn, to: .horizon, completion: $0) }.get()
+        }
+        scene.wait(2)
+        let events = scene.node.drain("q.fifo", of: RouterScene.b).compactMap { JSONObject(untrusted: $0.content.body) }
+        let names = [replay.isEmpty ? nil : "old", "rewind-1-\(arn.id)", "rewind-2-\(arn.id)"]
+        #expect(events.map { $0["replay-name"]?.string } == names && Set(events.map { $0["id"]?.string }).count == 1)
     }
 
     @Test func aChangedFilterAppliesFromThePosition() throws {

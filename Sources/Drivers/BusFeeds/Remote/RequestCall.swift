@@ -54,6 +54,10 @@ struct RequestCall: Equatable {
                 output.write(position: status.head)
                 output.write(optional: status.oldestTime) { $0.write(time: $1) }
                 output.write(optional: status.expiry) { $0.write(time: $1) }
+                output.write(optional: status.key) { output, key in
+                    output.write(text: key.arn)
+                    output.write(list: key.aliases) { $0.write(text: $1) }
+                }
             }
         }
     }
@@ -61,12 +65,14 @@ struct RequestCall: Equatable {
     static func decode(response: [UInt8]) -> Result<FeedStatus, FeedRefusal>? {
         FeedDecoder.decode(response) { input in
             try input.result { input in
-                FeedStatus(
+                var status: FeedStatus = FeedStatus(
                     position: try input.position(),
                     head: try input.position(),
                     oldestTime: try input.optional { try $0.time() },
                     expiry: try input.optional { try $0.time() }
                 )
+                status.key = try input.optional { FeedKey(arn: try $0.text(), aliases: try $0.list { try $0.text() }) }
+                return status
             }
         }
     }

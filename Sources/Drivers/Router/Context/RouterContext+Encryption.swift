@@ -25,6 +25,18 @@ extension RouterContext {
         }
     }
 
+    /// For the kept queue of a subscriber, finds the retained bus of its account that a letter is of, so that its key erases the letter.
+    func messageOwners(in number: UInt64) -> ((QueueMessage) -> KeyedResource?)? {
+        guard let queue = queues.key(of: number), case .subscriber? = queue.keptOrigin else { return nil }
+        return { message in
+            let attributes: [MessageAttribute] = QueueMessageContent(encoded: message.content)?.attributes ?? []
+            guard case .text(let arn)? = attributes.first(where: { $0.name == "BUS_ARN" })?.value,
+                let bus = RetainedBusARN(arn), bus.account == queue.account
+            else { return nil }
+            return bus.keyed
+        }
+    }
+
     /// Whether a bus is bound to a customer key.
     package func hasCustomerKey(_ bus: BusAddress) -> Bool {
         guard keyRing.hasBindings else { return false }

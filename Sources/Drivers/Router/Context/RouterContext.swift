@@ -212,6 +212,7 @@ package final class RouterContext {
         }
         (schedules.onRecord, schedules.refuseRecord) = (queues.onRecord, queues.refuseRecord)
         store.resource = { [weak self] in self?.resource(of: $0) }
+        store.messageOwners = { [weak self] in self?.messageOwners(in: $0) }
         store.payer = { [weak self] in self?.owner(of: $0)?.number }
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))

@@ -98,8 +98,24 @@ final class SubscriberDispatch {
         let destination: String = BusAddress(arn: kind.target.revision.target.arn)?.arn ?? ""
         if let failure = dispatcher.context.settings.loopFailure(head.hops, to: destination) { throw failure }
         var attempt: DeliveryAttempt = given
-        attempt.event = StoredEvent.head(hops: head.hops + [form.bus], traceHeader: head.traceHeader) + record.json
+        attempt.event = StoredEvent.head(hops: head.hops + [form.bus], traceHeader: head.traceHeader)
+        attempt.event += record.rewind.isEmpty ? record.json : namingRewind(in: Array(record.json))[...]
         return attempt
+    }
+
+    /// Gives an envelope the `replay-name` that an archive would, by which FIFO queues tell it from its first delivery.
+    private func namingRewind(in envelope: [UInt8]) -> [UInt8] {
+        let (opening, quote): ([UInt8], UInt8) = (Array(#","replay-name":""#.utf8), UInt8(ascii: "\""))
+        let name: String = "rewind-\(form.rewinds)-\(SubscriberARN(form.subscriber)?.id ?? "")"
+        var named: [UInt8] = envelope
+        EnvelopeMember.visitTexts(of: envelope) { member, value in
+            guard member == .region else { return true }
+            let rest: ArraySlice<UInt8> = envelope[(value.end + 1)...]
+            let former: Int? = rest.starts(with: opening) ? rest.dropFirst(opening.count).firstIndex(of: quote) : nil
+            named.replaceSubrange(rest.startIndex..<(former ?? value.end) + 1, with: opening + name.utf8 + [quote])
+            return false
+        }
+        return named
     }
 
     private func sendSingly(_ items: [Item]) {

@@ -241,7 +241,7 @@ extension EventStory.Arrival {
             return ["queue \(bus)", "    from \(sender)\(time)"] + message.lines(isBrief: isBrief).dropFirst()
         }
         if subscriber != nil {
-            let targets: [String] = rules.flatMap(\.targets).flatMap { $0.lines(isBrief: isBrief) }
+            let targets: [String] = rules.flatMap(\.targets).flatMap { $0.lines(isBrief: isBrief, showsID: false) }
             return ["subscriber \(bus)", "    from \(sender)\(time)"] + targets.map { "    " + $0 }
         }
         var lines = ["bus \(bus)", "    from \(sender)\(time)"]
@@ -292,7 +292,7 @@ extension EventStory.TargetPart {
     /// The most attempts in the lines; the JSON text has all.
     private static let shownAttempts = 8
 
-    fileprivate func lines(isBrief: Bool) -> [String] {
+    fileprivate func lines(isBrief: Bool, showsID: Bool = true) -> [String] {
         let verdict =
             switch outcome {
             case .delivered: "delivered"
@@ -306,7 +306,7 @@ extension EventStory.TargetPart {
             case .discarded: "discarded"
             case .unknown: "no outcome is known"
             }
-        var lines = ["target \(id) \(arn): \(verdict)"]
+        var lines = ["target \(showsID ? "\(id) " : "")\(arn): \(verdict)"]
         let left = attempts.count - Self.shownAttempts
         if left > 0 { lines.append("    \(left) earlier attempts") }
         for attempt in attempts.suffix(Self.shownAttempts) {

@@ -1,3 +1,4 @@
+import Accounting
 import EventModel
 import KeyManagement
 import RetainedModel
@@ -34,7 +35,7 @@ package final class BusLog {
     private var unreadableEnd: UInt64 = 0
     /// The newest events, up to the head.
     private var newest: [RetainedEvent] = []
-    private var newestBytes: Int = 0
+    private let newestMemory: MemoryReservation
     /// The durable events that the readers have not heard of.
     private var unannounced: [RetainedEvent] = []
     private var context: RouterContext { host.context }
@@ -46,6 +47,7 @@ package final class BusLog {
         (bus, first, next, windowStart) = (row.bus, row.first, row.floor, row.windowStart)
         (self.row, self.host) = (row, host)
         archive = LogArchive(row, host.context)
+        newestMemory = host.context.ledger[row.bus.account].memory.charge(0, for: .parsed)
     }
 
     /// The position behind the newest event.
@@ -194,11 +196,11 @@ extension BusLog {
         next += UInt64(events.count)
         trailer = following
         let bytes: Int = events.reduce(0) { $0 + $1.stored.count + Self.eventOverhead }
-        if newestBytes + bytes > host.recentLimit / 4 || host.recentBytes + bytes > host.recentLimit {
+        if newestMemory.bytes + bytes > host.recentLimit / 4 || host.recentBytes + bytes > host.recentLimit {
             release(newest.count - newest.count / 2)
         }
         newest += events
-        newestBytes += bytes
+        newestMemory.resize(to: newestMemory.bytes + bytes)
         host.recentBytes += bytes
         if host.recentBytes > host.recentLimit { release(newest.count) }
         if unannounced.isEmpty {
@@ -217,7 +219,7 @@ extension BusLog {
     private func release(_ count: Int) {
         let bytes: Int = newest.prefix(count).reduce(0) { $0 + $1.stored.count + Self.eventOverhead }
         newest = Array(newest.dropFirst(count))
-        newestBytes -= bytes
+        newestMemory.resize(to: newestMemory.bytes - bytes)
         host.recentBytes -= bytes
     }
 }

@@ -29,7 +29,7 @@ final class LogHost {
     }
 
     /// The limits follow the memory of the node. A key takes about 128 bytes.
-    var recentLimit: Int { context.ledger.memory.limits[.backlogs] }
+    var recentLimit: Int { context.ledger.memory.limits[.parsed] / (context.ledger.memory.isShort ? 8 : 2) }
     var statedKeyLimit: Int { context.ledger.memory.limits[.messages] / 128 }
     var repetitionKeyLimit: Int { statedKeyLimit / 8 }
 

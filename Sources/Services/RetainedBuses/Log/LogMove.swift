@@ -24,9 +24,10 @@ final class LogExport: MoveState {
     func ahead(of store: LogStore, _ account: AccountID) -> [ExportStep] {
         let round: [ExportStep] = logs(in: store, account).map { log in
             .deferred { [self] completion in
-                // The other cell could not encrypt under a tenant's key, which comes later.
-                let hasKey: Bool = store.context.keys.key(of: log.bus.keyed) != nil
-                completion(.success(hasKey || log.first == log.next ? [] : steps(log, store)))
+                guard log.first < log.next, let key = store.context.keys.steps(aheadOf: log.bus.keyed) else {
+                    return completion(.success([]))
+                }
+                completion(.success(key + steps(log, store)))
             }
         }
         return round + round

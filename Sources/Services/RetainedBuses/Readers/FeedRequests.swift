@@ -235,7 +235,9 @@ final class FeedRequests {
         let expires: Bool = access.buses.record(log.bus)?.retentionDays != nil
         func answer(_ time: Timestamp?) {
             let expiry: Timestamp? = expires ? time.map(log.expiry(ofEventAt:)) : nil
-            completion(.success(FeedStatus(position: position, head: log.head, oldestTime: time, expiry: expiry)))
+            var status: FeedStatus = FeedStatus(position: position, head: log.head, oldestTime: time, expiry: expiry)
+            status.key = FeedKey(of: log.bus, in: context.keys)
+            completion(.success(status))
         }
         if let events = log.recent(from: oldest.next) { return answer(events.first?.time) }
         if let known = reader.oldest, known.position == oldest { return answer(known.time) }

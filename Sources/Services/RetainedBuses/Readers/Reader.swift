@@ -6,7 +6,7 @@ import SansIO
 
 /// A subscriber as the owner of its bus has it in memory.
 final class Reader {
-    /// How long the log is held for a subscriber that the policies refuse, or whose account no cell hosts.
+    /// How long the log is held for a subscriber that the policies refuse, and at least for one whose account no cell hosts.
     static let withdrawnHold: Duration = .seconds(14 * 86_400)
 
     /// As it is stored.
@@ -51,6 +51,8 @@ final class Reader {
     /// Whether it keeps the log from its position on.
     func isHolding(at now: Timestamp, isShortOfSpace: Bool) -> Bool {
         if isRevoked || progress.position == .finished { return false }
+        // Its edge may return after months. But its account may also be gone for good, and then publishers must not be refused.
+        if isShortOfSpace, let unhosted = progress.unhosted, now - unhosted >= Self.withdrawnHold { return false }
         guard let withdrawn = progress.withdrawn else { return true }
         return !isShortOfSpace && now - withdrawn < Self.withdrawnHold
     }

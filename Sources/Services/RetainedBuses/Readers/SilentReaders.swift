@@ -81,9 +81,8 @@ final class SilentReaders {
                 if !flags[index] { gone.append(reader) }
             case .unhosted:
                 // A removed account can be added again, and a purge in another cell looks the same from here.
-                let since: Timestamp = reader.progress.unhosted ?? now
-                reader.progress.unhosted = since
-                if reader.isPurged || now - since >= Reader.withdrawnHold { gone.append(reader) }
+                reader.progress.unhosted = reader.progress.unhosted ?? now
+                if reader.isPurged { gone.append(reader) }
             case .unknown: reader.progress.unhosted = nil
             }
             roster.saveLater(reader)

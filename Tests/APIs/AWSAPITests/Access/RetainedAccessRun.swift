@@ -71,17 +71,17 @@ struct RetainedAccessRun {
         let created = try scene.must("eventbridgev2:CreateSubscriber", subscription("s", to: bus), by: subscriber)
         let arn = try #require(created["SubscriberArn"]?.string)
         if !joinsLate { try publish(to: bus) }
-        if hasKey, subscriber == .owner || !hasTwoCells {
+        if hasKey {
             let eve = Reader(party: subscriber, kind: .eve)
             let text = scene.text("eventbridgev2:CreateSubscriber", subscription("loot", to: bus), by: eve)
             #expect(text.contains("kms:Decrypt"), "\(text); \(comment)")
         }
 
         try raiseBarriers(on: bus, against: arn)
-        // The subscriber may have heard of its revocation. In the key's cell, the perimeter also denies it the use of the key.
+        // The subscriber may have heard of its revocation. The perimeter also denies it the use of the key.
         let resumed = resume(arn)
         let isKeyDenied =
-            hasKey && !hasTwoCells && subscriber == .other && barriers.contains(.perimeter)
+            hasKey && subscriber == .other && barriers.contains(.perimeter)
             && resumed.contains("kms:Decrypt")
         #expect(resumed.contains("RUNNING") || changes.contains(.revoke) || isKeyDenied, "\(resumed); \(comment)")
         scene.wait(15)

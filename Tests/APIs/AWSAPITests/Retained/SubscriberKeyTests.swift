@@ -83,6 +83,18 @@ import Testing
         #expect(try scene.call("PurgeDeadLetters", on: kept)["done"] == 1)
     }
 
+    @Test func deletingTheKeyErasesKeptLettersForGood() throws {
+        fail(retries: 0)
+        #expect(try isReadable(in: kept))
+        scene.keys.deleteKey()
+        let other = base.root("kms:CreateKey", "")["KeyMetadata"]?.object?["Arn"]?.string ?? ""
+        let fields = "'EventBusArn':'\(bus)','EncryptionConfiguration':{'KmsKeyIdentifier':'\(other)'}"
+        base.root("eventbridgev2:UpdateEventBus", fields)
+        #expect(try !isReadable(in: kept))
+        scene.keys.pass(seconds: 1)
+        #expect(try scene.listed() == [])
+    }
+
     @Test func aLetterInAQueueIsThatQueuesCopy() throws {
         fail(retries: 0, ",'OnFailureConfiguration':{'Arn':'\(base.arn("sqs", "dead"))'}")
         scene.keys.kms("DisableKey")

@@ -55,19 +55,20 @@ import Testing
         #expect(try scene.log.first == 4)
     }
 
-    @Test func anAccountThatNoCellHostsHoldsTheLogForTwoWeeksAfterItsLastRequest() throws {
+    @Test func anAccountThatNoCellHostsLosesItsHoldOnlyAfterTwoWeeksAndForWantOfSpace() throws {
         let scene = try FeedScene()
         let client = try scene.attach(scene.client(of: FeedScene.remote))
         try scene.publish(1...3)
         func hold(afterDays days: Int) throws -> UInt64? {
             try scene.skip(days: days)
             scene.clock.advance(by: SilentReaders.interval * 2 + .seconds(10))
-            return scene.hold()
+            return scene.hold(isShortOfSpace: true)
         }
         #expect(try hold(afterDays: 0) == 1 && hold(afterDays: 13) == 1)
         _ = try scene.perform(.report(client.position), by: client).get()
         #expect(try hold(afterDays: 2) == 1 && hold(afterDays: 13) == 1)
-        #expect(try hold(afterDays: 2) == nil && scene.log.first == 4)
+        #expect(try hold(afterDays: 2) == nil && hold(afterDays: 300) == nil)
+        #expect(try scene.hold() == 1 && scene.log.first == 1 && scene.drain(client) == [1, 2, 3])
     }
 
     @Test func aRewindIsDurableAndProgressIsStoredLazily() throws {
