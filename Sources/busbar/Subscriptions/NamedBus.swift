@@ -67,10 +67,12 @@ enum NamedBus {
         case .classic(let bus):
             let isHere: Bool = bus.account == calls.account && bus.region == calls.region
             guard isHere, try Self.exists(bus, calls) != true else { throw Self.needsRetained(use, bus) }
-            throw SubscriptionFailure(
+            let lines: [String] = [
                 "Account \(bus.account) has no retained bus \(bus.name) in \(bus.region).",
-                "See `busbar bus list`. The bus of another account needs its ARN."
-            )
+                "See `busbar bus list`. The bus of another account needs its ARN.",
+            ]
+            let advice: [String] = ResourceSearch(calls.caller).advice(on: bus.name, expecting: [.retainedBus])
+            throw SubscriptionFailure(lines: lines + advice)
         }
     }
 

@@ -14,9 +14,7 @@ struct SubscriberControl {
     private var result: JSONObject { arn.map { ["subscriber": .string($0.description)] } ?? [:] }
 
     private func existing() throws(SubscriptionFailure) -> JSONValue {
-        guard let arn else {
-            throw SubscriptionFailure(absence, "See `busbar subscription list`, or check --profile and --region.")
-        }
+        guard let arn else { throw home.missing(subscription: parts.name) }
         return .string(arn.description)
     }
 

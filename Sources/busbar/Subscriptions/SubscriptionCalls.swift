@@ -107,6 +107,15 @@ struct SubscriptionCalls {
         CommandOutput.show(object, as: lines, isJSON: isJSON)
     }
 
+    /// The error about a subscription that the account does not have.
+    func missing(subscription name: String, to bus: String? = nil) -> SubscriptionFailure {
+        let advice: [String] = ResourceSearch(caller).advice(on: name, expecting: [.subscription])
+        let general: String = "See `busbar subscription list`, or check --profile and --region."
+        let absence: String =
+            "Account \(account) has no subscription \(name)\(bus.map { " to \($0)" } ?? "") in \(region)."
+        return SubscriptionFailure(lines: [absence] + (advice.isEmpty ? [general] : advice))
+    }
+
     func warn(_ text: String) { CommandOutput.note("warning: \(text)") }
 
     /// Reads and writes a policy with its expected version, and begins again if another client has changed it in between.

@@ -13,7 +13,7 @@ struct SubscriptionCommand: ParsableCommand {
         abstract: "Subscribe to the bus of another account, or let others subscribe to yours.",
         discussion: """
             These commands work on retained and on classic buses. They use a tenant's access key, found as the aws command \
-            finds it. For a classic bus, `busbar dlq peek`, `export` and `redrive` take the ARN of your rule instead of a queue.
+            finds it. For a classic bus, `busbar dlq peek`, `export` and `redrive` take the name of the subscription instead of a queue.
             """,
         subcommands: [
             Allow.self, Disallow.self, Subscribers.self, Revoke.self, WhenFull.self, Create.self, Pause.self,
@@ -89,7 +89,7 @@ struct SubscriptionCommand: ParsableCommand {
 
         @Argument(help: "The name of the subscription, or the ARN of its subscriber or rule.")
         var name: String
-        @Option(help: "The ARN of its bus, if the name alone is not enough.")
+        @Option(help: "The name or the ARN of its bus, if its own name is not enough.")
         var bus: String?
         @OptionGroup var options: ClientOptions
 

@@ -150,6 +150,13 @@ extension SubscriptionCalls {
 
     /// The only subscription with a name or an ARN, on `bus` if that is given.
     func subscription(named name: String, bus: String? = nil) throws -> SubscriptionReport {
+        if let bus, ARN(bus) == nil {
+            // The name may be that of another account's bus.
+            let all: [SubscriptionReport] = try subscriptions(named: name).filter {
+                (BusAddress(arn: $0.bus)?.name ?? RetainedBusARN($0.bus)?.name) == bus
+            }
+            if !all.isEmpty { return try only(of: all, named: name) }
+        }
         let wanted: String? = try bus.map {
             switch try NamedBus($0, self) {
             case .classic(let classic): classic.arn
@@ -159,16 +166,15 @@ extension SubscriptionCalls {
         // A rule that was made by hand without a role is found only by its ARN.
         let rule: String? = ARN(name) == nil ? wanted.flatMap { BusAddress(arn: $0)?.ruleARN(name) } : nil
         let found: [SubscriptionReport] = try subscriptions(named: rule ?? name).filter { $0.bus == wanted ?? $0.bus }
-        guard let first = found.first else {
-            throw SubscriptionFailure(
-                "Account \(account) has no subscription \(name)\(wanted.map { " to \($0)" } ?? "") in \(region).",
-                "See `busbar subscription list`, or check --profile and --region."
-            )
-        }
+        if found.isEmpty { throw missing(subscription: name, to: wanted) }
+        return try only(of: found, named: name)
+    }
+
+    private func only(of found: [SubscriptionReport], named name: String) throws -> SubscriptionReport {
         guard found.count == 1 else {
             let choices: [String] = found.map { "  --bus \($0.bus)" }
             throw SubscriptionFailure(lines: ["You have several subscriptions \(name). Choose one with:"] + choices)
         }
-        return first
+        return found[0]
     }
 }
