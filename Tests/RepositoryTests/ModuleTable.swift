@@ -51,6 +51,7 @@ enum ModuleTable {
         "Expressions": ["CMath", "COpenSSL", "CPCRE2", "CScan"],
         "XMLReader": ["CExpat"],
         "Consensus": ["CRaft", "Synchronization"],
+        "RuleCatalog": ["Synchronization"],
         "Backups": ["Synchronization"],
         "Replication": ["Synchronization"],
         "MemoryPorts": ["Synchronization"],

@@ -112,6 +112,9 @@ extension CallerAccess {
             return target.flatMap { BusAddress(arn: $0) }.map { lists($0, through: action) } ?? false
         case .schedule: return allows("scheduler:ListSchedules", on: call.anyResource)
         case .subscriber: return allows("events:DescribeSubscriber", on: resource(name.rule))
+        case .reader:
+            let subscriber: PolicyResource = resource(name.rule).forIdentityPolicies(of: call.caller.account)
+            return allows("events:DescribeSubscriber", on: subscriber)
         case .function: return allows("lambda:GetFunction", on: resource(name.rule))
         case .pipe, .mapping: return explainer.pollers[name.rule].map(shows) ?? false
         case .subscription:

@@ -132,7 +132,10 @@ extension InspectionService {
             output["state"] = .string(refusal.fault.rawValue)
             output["reason"] = .string(refusal.text)
             output["guardrail"] = refusal.guardrail.map(JSONValue.string)
+        } else if let time = router.catalog.matcher(bus)?.lastMatch(of: rule.name) {
+            output["lastMatch"] = .integer(router.clock.wallTime(of: time).milliseconds)
         }
+        output["brokenFields"] = health?.condition.brokenFields.json
         if let outage = health?.condition.outage, !outage.isOver {
             output["failure"] = .object([
                 "reason": .string(outage.code), "message": .string(outage.message.withoutQuotes),

@@ -78,6 +78,8 @@ struct RetainedBusViews {
             "isHolding": .bool(reader.isHolding),
         ]
         guard !reader.isRevoked else { return .object(item) }
+        item["lastMatch"] = reader.lastMatch.map { .integer($0.milliseconds) }
+        item["brokenFields"] = reader.brokenFields.json
         item["lagEvents"] = .integer(reader.lag)
         item["lagMilliseconds"] =
             reader.lag == 0 ? .integer(0) : oldest.map { .integer(max(0, now.milliseconds - $0.milliseconds)) }

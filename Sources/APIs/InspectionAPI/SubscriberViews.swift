@@ -84,6 +84,8 @@ struct SubscriberViews {
         output["wait"] = wait
         output["health"] = health.map { .object($0.json(for: viewer)) }
         guard status.wait != .revoked else { return output }
+        output["lastMatch"] = status.feed?.lastMatch.map { .integer($0.milliseconds) }
+        output["brokenFields"] = status.feed?.brokenFields.json
         if status.isLagCurrent {
             output["lagEvents"] = status.lagEvents.map { .integer($0) }
             output["lagMilliseconds"] = status.lag.map { .integer(Int64($0 / .milliseconds(1))) }

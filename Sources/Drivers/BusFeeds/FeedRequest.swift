@@ -1,5 +1,6 @@
 import EventModel
 import RetainedModel
+import Router
 import RuleCatalog
 import SansIO
 
@@ -11,6 +12,8 @@ package enum FeedRequest: Equatable, Sendable {
     case seek(StartingPoint)
     /// Tells the position before which the subscriber needs nothing any more, and asks how far behind that is.
     case report(BusPosition)
+    /// Asks what the filter makes of the event with an ID or a sequence, or else of the latest events that it does not match.
+    case explain(String?)
     /// The subscriber is deleted.
     case detach
 }
@@ -36,6 +39,12 @@ package struct FeedAttachment: Equatable, Sendable {
     package var targetARN: String
     package var isOrdered: Bool
     package var isRunning: Bool
+    /// The first fields that its expressions read, such as `Data.detail.total`.
+    package var readFields: [TextKey] = []
+    /// A fingerprint of its expressions.
+    package var expressionMark: UInt32 = 0
+
+    package static let maximumReadFields: Int = 64
 
     package init(author: Subscription, filter: FeedFilter, targetARN: String, isOrdered: Bool, isRunning: Bool) {
         (self.author, self.filter, self.targetARN) = (author, filter, targetARN)
@@ -73,6 +82,11 @@ package struct FeedStatus: Equatable, Sendable {
     package var expiry: Timestamp?
     /// The tenant's key of the bus; nil for none.
     package var key: FeedKey?
+    /// When the bus took the latest event that the filter has matched.
+    package var lastMatch: Timestamp?
+    package var brokenFields: [BrokenField] = []
+    /// The answer to ``FeedRequest/explain(_:)``, the newest event first.
+    package var verdicts: [FeedVerdict] = []
 
     package init(position: BusPosition, head: BusPosition, oldestTime: Timestamp? = nil, expiry: Timestamp? = nil) {
         (self.position, self.head, self.oldestTime, self.expiry) = (position, head, oldestTime, expiry)

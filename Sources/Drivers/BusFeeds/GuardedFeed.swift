@@ -12,7 +12,12 @@ package final class GuardedFeed: BusFeed {
     package init(_ router: EventRouter, _ feed: any BusFeed) { (context, self.feed) = (router.context, feed) }
 
     package func perform(_ request: FeedRequest, on link: FeedLink, completion: @escaping FeedCompletion<FeedStatus>) {
-        feed.perform(request, on: link, completion: completion)
+        feed.perform(request, on: link) { [weak context] result in
+            guard let context, case .success(let status) = result, context.decider.isGuarded(link.subscriber.account),
+                !status.verdicts.isEmpty || !status.brokenFields.isEmpty
+            else { return completion(result) }
+            completion(.success(Self.admitted(status, on: link, in: context)))
+        }
     }
 
     package func read(_ read: FeedRead, completion: @escaping FeedCompletion<FeedPage>) {
@@ -24,6 +29,18 @@ package final class GuardedFeed: BusFeed {
     }
 
     package func cancelRead(on link: FeedLink) { feed.cancelRead(on: link) }
+
+    /// A status without what it says of events that the guardrails keep out.
+    private static func admitted(_ status: FeedStatus, on link: FeedLink, in context: RouterContext) -> FeedStatus {
+        let hop: FeedHop = FeedHop(link, in: context)
+        let work: WorkBudget = context.work(about: link.subscriber.account)
+        var admitted: FeedStatus = status
+        admitted.verdicts.removeAll { hop.refusalToEnter($0.kind, work: work) != nil }
+        admitted.brokenFields.removeAll {
+            hop.refusalToEnter(.kind(source: $0.kind.source, detailType: $0.kind.detailType), work: work) != nil
+        }
+        return admitted
+    }
 
     private static func admitted(_ page: FeedPage, on link: FeedLink, in context: RouterContext) throws(FeedRefusal)
         -> FeedPage

@@ -102,13 +102,16 @@ extension HealthMonitor {
             detail["code"] = .string(outage.code)
             detail["message"] = .string(outage.message.withoutQuotes)
         }
+        if !condition.brokenFields.isEmpty {
+            detail["brokenFields"] = .array(condition.brokenFields.map { .object($0.described) })
+        }
         detail["waiting"] = .integer(condition.waiting)
         detail["letters"] = .integer(condition.letterCount)
         let queues: [String] = condition.letters.map { $0.queue } + [condition.uncountedQueue].compactMap { $0 }
         if !queues.isEmpty { detail["queues"] = .array(queues.map(JSONValue.string)) }
         detail["expires"] = condition.letters.compactMap { $0.expires }.min().map(text)
         detail["discarded"] = .integer(condition.discarded)
-        if kind != .recovered, kind != .expiring { detail["event"] = condition.sample?.json }
+        if kind != .recovered, kind != .expiring, kind != .broken { detail["event"] = condition.sample?.json }
         return detail
     }
 }

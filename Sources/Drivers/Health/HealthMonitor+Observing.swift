@@ -134,9 +134,25 @@ extension HealthMonitor: DeliveryObserver {
     package func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64) {
         let name: TargetName = TargetName(revision)
         // The review of the record asks for the rest.
-        guard let entry = entry(name, target: revision.target.arn), lost > 0 else { return }
+        guard let entry = entry(name, target: revision.target.arn),
+            lost > 0 || entry.condition.brokenFields != brokenFields(of: entry)
+        else { return }
         entry.condition.discard(lost, at: now)
         review(name.account, within: HealthPace.soon)
+    }
+
+    package func sample(_ event: ArrivingEvent, on bus: BusAddress, at time: Timestamp) {
+        contracts.note(event, on: bus, at: time)
+    }
+
+    /// The owner's own subscribers have their records already.
+    package func noteContract(of subscriber: SubscriberARN, on bus: RetainedBusARN) {
+        let (arn, owner): (String, AccountID) = (subscriber.description, bus.account)
+        let name: TargetName = TargetName(kind: .reader, rule: arn, id: "", account: owner, region: bus.region)
+        let fields: [BrokenField] = context.subscribers.brokenFields(arn, owner)
+        guard subscriber.account != owner, fields != self[name]?.condition.brokenFields ?? [] else { return }
+        entry(name, target: bus.description)?.condition.brokenFields = fields
+        review(owner, within: HealthPace.soon)
     }
 
     func standing(of entry: HealthEntry) -> SubscriberStanding? {

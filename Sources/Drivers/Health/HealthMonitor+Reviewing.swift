@@ -115,7 +115,7 @@ extension HealthMonitor {
         case .rule: entry.name.definition(in: state) != nil
         case .pipe, .mapping: pollers[entry.name.rule]?.definition.isEnabled == true
         case .subscriber: standing(of: entry) != nil
-        case .schedule, .function, .source, .subscription: true
+        case .schedule, .function, .source, .subscription, .reader: true
         }
     }
 }

@@ -55,6 +55,7 @@ extension HealthMonitor {
         condition.waiting = waitingRevisions(of: entry).reduce(0) { $0 + backlog(of: $1) }
         if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
         condition.waiting += standing(of: entry)?.lag ?? 0
+        condition.brokenFields = brokenFields(of: entry)
         for var tally in condition.letters {
             guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) else { continue }
             tally.count = min(tally.count, bound(of: queue, isCurrent: isCurrent))
@@ -62,6 +63,16 @@ extension HealthMonitor {
             condition.set(tally)
         }
         return condition
+    }
+
+    /// The record of a classic subscription keeps them itself. For a retained bus, it follows what the owner's side knows.
+    func brokenFields(of entry: HealthEntry) -> [BrokenField] {
+        switch entry.name.kind {
+        case .rule: contracts.lasting(entry.condition.brokenFields, of: entry.name)
+        case .subscriber: standing(of: entry).map { $0.brokenFields ?? entry.condition.brokenFields } ?? []
+        case .reader: context.subscribers.brokenFields(entry.name.rule, entry.name.account)
+        default: entry.condition.brokenFields
+        }
     }
 
     private func retention(of queue: QueueKey) -> Duration? {

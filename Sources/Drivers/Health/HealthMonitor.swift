@@ -18,6 +18,7 @@ package final class HealthMonitor {
     let table: ResourceTable<HealthRecord>
     var accounts: [AccountID: AccountHealth] = [:]
     private(set) lazy var expiries: ExpiryNotices = ExpiryNotices(self)
+    private(set) lazy var contracts: ClassicContracts = ClassicContracts(self)
 
     package init(_ router: EventRouter, pollers: PollerRegistry) {
         self.router = router
@@ -90,6 +91,7 @@ package final class HealthMonitor {
 
     private func share(of name: TargetName) -> HealthEntry.Share {
         if name.kind == .subscription { return .subscriptions }
+        if name.kind == .reader { return .subscribers }
         guard name.kind == .rule, let place = BusAddress.rule(arn: name.rule),
             let rule = state.rule(place.rule, on: place.bus)
         else { return .own }

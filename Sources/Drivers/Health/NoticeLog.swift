@@ -1,9 +1,11 @@
 import EventModel
+import Router
 import SansIO
 
 /// The detail types of notices, the most urgent first.
 package enum NoticeKind: String, CaseIterable, Sendable {
     case failing = "Target Failing"
+    case broken = "Contract Broken"
     case discarded = "Events Discarded"
     case kept = "Letters Kept"
     case filling = "Storage Filling"
@@ -14,7 +16,7 @@ package enum NoticeKind: String, CaseIterable, Sendable {
     /// The least time between two such notices about one target. Each recovery follows a notice of a failure.
     var interval: Duration {
         switch self {
-        case .failing: .seconds(300)
+        case .failing, .broken: .seconds(300)
         case .discarded, .kept: .seconds(3_600)
         case .filling, .expiring, .lagging: .seconds(86_400)
         case .recovered: .zero
@@ -30,6 +32,8 @@ struct NoticeLog: Equatable, Sendable {
     /// The ``TargetCondition/keptAt`` and ``TargetCondition/discardedAt`` of the last such notices.
     private var keptAt: Timestamp?
     private var discardedAt: Timestamp?
+    /// The time of the latest broken field that a notice has named.
+    private var brokenAt: Timestamp?
     private var sentAt: [NoticeKind: Timestamp] = [:]
 
     /// How long before their end letters are announced. With a short retention, it is the last quarter of that.
@@ -44,6 +48,7 @@ struct NoticeLog: Equatable, Sendable {
             switch kind {
             case .failing:
                 return !isFailing && condition.outage.map { $0.isLasting && $0.concernsEvents && !$0.isOver } == true
+            case .broken: return condition.brokenFields.contains { $0.since > brokenAt ?? .zero }
             case .recovered: return isFailing && condition.outage == nil && condition.hasRecovered
             case .discarded: return condition.discarded > 0 && condition.discardedAt != discardedAt
             case .kept:
@@ -82,6 +87,7 @@ struct NoticeLog: Equatable, Sendable {
         case .failing: isFailing = true
         case .recovered: isFailing = false
         case .discarded: discardedAt = condition.discardedAt
+        case .broken: brokenAt = condition.brokenFields.map(\.since).max()
         case .kept: keptAt = condition.keptAt
         case .filling, .expiring, .lagging: break
         }
@@ -93,6 +99,7 @@ extension NoticeLog {
         isFailing = object["isFailing"]?.bool == true
         keptAt = object["keptAt"]?.time
         discardedAt = object["discardedAt"]?.time
+        brokenAt = object["brokenAt"]?.time
         for kind in NoticeKind.allCases { sentAt[kind] = object[kind.rawValue]?.time }
     }
 
@@ -101,6 +108,7 @@ extension NoticeLog {
         if isFailing { object["isFailing"] = .bool(true) }
         object["keptAt"] = keptAt.map(JSONValue.time)
         object["discardedAt"] = discardedAt.map(JSONValue.time)
+        object["brokenAt"] = brokenAt.map(JSONValue.time)
         for kind in NoticeKind.allCases { object[kind.rawValue] = sentAt[kind].map(JSONValue.time) }
         return object
     }

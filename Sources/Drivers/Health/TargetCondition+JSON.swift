@@ -82,6 +82,7 @@ extension TargetCondition {
         discardedAt = object["discardedAt"]?.time
         sample = object["sample"]?.object.flatMap { EventHeading(stored: $0) }
         schedule = object["schedule"]?.string
+        brokenFields = [BrokenField](stored: object["brokenFields"])
     }
 
     var object: JSONObject {
@@ -96,6 +97,7 @@ extension TargetCondition {
         object["discardedAt"] = discardedAt.map(JSONValue.time)
         object["sample"] = sample?.json
         object["schedule"] = schedule.map(JSONValue.string)
+        object["brokenFields"] = brokenFields.stored
         return object
     }
 }

@@ -70,10 +70,12 @@ package struct TargetCondition: Equatable, Sendable {
     var sample: EventHeading?
     /// The ARN of the schedule that has failed last.
     var schedule: String?
+    /// The fields that a subscription reads, and that events have lost.
+    package var brokenFields: [BrokenField] = []
 
     package var letterCount: UInt64 { letters.reduce(0) { $0 &+ $1.count } }
 
-    var isFine: Bool { outage == nil && letters.isEmpty && discarded == 0 }
+    var isFine: Bool { outage == nil && letters.isEmpty && discarded == 0 && brokenFields.isEmpty }
 
     /// The condition without what changes with each event. A change of this is written at once.
     var state: TargetCondition {

@@ -17,6 +17,8 @@ package struct TargetName: Equatable, Sendable {
         case subscription
         /// A subscriber of a retained bus.
         case subscriber
+        /// Another account's subscriber, in the records of the owner of its bus.
+        case reader
     }
 
     package let kind: Kind

@@ -9,6 +9,8 @@ package struct TargetStatus: Equatable, Sendable {
     package enum State: String, CaseIterable, Sendable {
         /// The latest attempts have failed, or none can be made.
         case failing
+        /// Events have lost a field that its subscription reads.
+        case broken
         /// It works again, and events that have failed still wait.
         case recovering
         /// It works, but has letters, or has lost events lately.
@@ -33,7 +35,11 @@ package struct TargetStatus: Equatable, Sendable {
     /// For a subscription, when the cell of its bus made the report.
     package var reportedAt: Timestamp?
 
-    package var state: State { condition.outage.map { $0.isOver ? .recovering : .failing } ?? .letters }
+    package var state: State {
+        if condition.outage?.isOver == false { return .failing }
+        if !condition.brokenFields.isEmpty { return .broken }
+        return condition.outage == nil ? .letters : .recovering
+    }
 
     /// The ARN to name for the trouble: that of a former definition, if only such ones have a backlog.
     package var troubledTarget: String {
@@ -57,6 +63,7 @@ package struct TargetStatus: Equatable, Sendable {
                 "time": .time(outage.failedAt), "count": .integer(outage.failures),
             ])
         }
+        object["brokenFields"] = condition.brokenFields.json
         object["waiting"] = .integer(condition.waiting)
         object["oldest"] = oldest.map(JSONValue.time)
         object["former"] = .array(

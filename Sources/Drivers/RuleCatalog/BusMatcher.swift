@@ -1,6 +1,7 @@
 import EventModel
 import EventPattern
 import SansIO
+import Synchronization
 
 /// The compiled rules of a bus; an immutable snapshot that a rule change replaces.
 ///
@@ -29,10 +30,14 @@ public struct BusMatcher: Sendable {
     /// Identifies a rule for those who count its matches, faster than its name does.
     package final class RuleMark: Sendable, Equatable {
         package let rule: String
+        /// In milliseconds of the steady clock; zero before the first.
+        fileprivate let lastMatch: Atomic<Int64> = Atomic(0)
 
         init(_ rule: String) {
             self.rule = rule
         }
+
+        package func noteMatch(at time: Timestamp) { lastMatch.store(time.milliseconds, ordering: .relaxed) }
 
         package static func == (left: RuleMark, right: RuleMark) -> Bool { left === right }
     }
@@ -47,6 +52,8 @@ public struct BusMatcher: Sendable {
 
     /// The names of the rules whose patterns name the ``NoticeSource``, including disabled ones.
     package private(set) var noticeRules: Set<String> = []
+    /// The names of the rules with a target that another account has put.
+    package private(set) var subscribedRules: Set<String> = []
 
     static let empty = BusMatcher()
 
@@ -59,6 +66,16 @@ public struct BusMatcher: Sendable {
 
     /// Adds a rule or replaces the one of the same name. A rule without a pattern matches no events.
     mutating func put(_ rule: Rule) {
+        defer {
+            let isSubscribed: Bool = rule.targets.contains {
+                $0.subscription != nil || $0.author != nil || $0.isSubscribed
+            }
+            if isSubscribed, numbers[rule.name] != nil {
+                subscribedRules.insert(rule.name)
+            } else {
+                subscribedRules.remove(rule.name)
+            }
+        }
         // Most changes concern only the targets.
         if let text = rule.pattern, let number = numbers[rule.name].map(Int.init), let former = rules[number],
             former.pattern.utf8.elementsEqual(text.utf8)
@@ -82,8 +99,15 @@ public struct BusMatcher: Sendable {
         guard let number = numbers.removeValue(forKey: name) else { return }
         matcher.remove(number)
         noticeRules.remove(name)
+        subscribedRules.remove(name)
         rules[Int(number)] = nil
         free.append(number)
+    }
+
+    /// When one of the ``subscribedRules`` has last matched with its present pattern in this process, by the steady clock.
+    package func lastMatch(of name: String) -> Timestamp? {
+        let time: Int64? = numbers[name].flatMap { rules[Int($0)]?.marks.first?.lastMatch.load(ordering: .relaxed) }
+        return time.flatMap { $0 == 0 ? nil : Timestamp(milliseconds: $0) }
     }
 
     package struct Outcome: Equatable {

@@ -148,7 +148,17 @@ package final class SubscriberCatalog {
         }
     }
 
-    /// The same without asking. The lag of a subscriber that does not read may be minutes old.
+    /// Asks the owner what the filter makes of an event, or without one of the latest events that it does not match.
+    package func explain(
+        _ event: String?,
+        to subscriber: SubscriberARN,
+        completion: @escaping Completion<[FeedVerdict]>
+    ) {
+        guard let link = pumps[subscriber]?.record.link else { return completion(.failure(.notFound)) }
+        pumps.host.feed.perform(.explain(event), on: link) { completion($0.map(\.verdicts).mapError { .refused($0) }) }
+    }
+
+    /// The status without asking. The lag of a subscriber that does not read may be minutes old.
     package func knownStatus(of subscriber: SubscriberARN) -> SubscriberStatus? {
         pumps[subscriber].map { pumps.status(of: $0) }
     }

@@ -113,6 +113,7 @@ final class SubscriberPumps: DurableService {
             lag: status.lagEvents ?? 0
         )
         standing.obstacle = obstacle(of: pump, status.wait)
+        standing.brokenFields = status.wait == .revoked ? [] : status.feed?.brokenFields
         if status.wait != .revoked, standing.lag > 0, let expiry = status.feed?.expiry,
             let oldest = status.feed?.oldestTime,
             expiry - host.clock.wall <= min(.seconds(2 * 86_400), (expiry - oldest) / 4)
@@ -192,9 +193,17 @@ final class SubscriberPumps: DurableService {
         }
         let isStale: Bool =
             (status.wait != nil || status.lagEvents != 0) && host.clock.now - pump.owner.heardAt >= Self.askingInterval
-        if pump.isUnsaved || pump.owner.isAttached && (isStale || pump.owner.reported != pump.heldPosition) {
-            pump.report()
+        let hasNews: Bool =
+            pump.owner.isStatusEarly && pump.owner.refusal == nil || pump.owner.reported != pump.heldPosition
+        guard pump.isUnsaved || pump.owner.isAttached && (isStale || hasNews) else { return noteContract(of: pump) }
+        pump.report { [weak self] in self?.noteContract(of: pump) }
+    }
+
+    private func noteContract(of pump: SubscriberPump) {
+        guard host.isServing, pump.owner.status?.brokenFields.isEmpty == false, self[pump.record.arn] === pump else {
+            return
         }
+        host.router.context.observer?.noteTrouble(ofSubscriber: pump.record.revision(key: 0), lost: 0)
     }
 
     /// Pins the revisions before the router forgets those that nothing uses.

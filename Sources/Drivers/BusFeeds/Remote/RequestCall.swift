@@ -1,5 +1,6 @@
 import EventModel
 import RetainedModel
+import Router
 import RuleCatalog
 import SansIO
 
@@ -26,6 +27,9 @@ struct RequestCall: Equatable {
                 output.write(byte: 2)
                 output.write(position: position)
             case .detach: output.write(byte: 3)
+            case .explain(let event):
+                output.write(byte: 4)
+                output.write(optional: event) { $0.write(text: $1) }
             }
         }
     }
@@ -42,6 +46,7 @@ struct RequestCall: Equatable {
                 return RequestCall(link: link, request: .seek(point))
             case 2: return RequestCall(link: link, request: .report(try input.position()))
             case 3: return RequestCall(link: link, request: .detach)
+            case 4: return RequestCall(link: link, request: .explain(try input.optional { try $0.text() }))
             default: throw MalformedFeed()
             }
         }
@@ -58,6 +63,9 @@ struct RequestCall: Equatable {
                     output.write(text: key.arn)
                     output.write(list: key.aliases) { $0.write(text: $1) }
                 }
+                output.write(optional: status.lastMatch) { $0.write(time: $1) }
+                output.write(optional: status.brokenFields.stored) { $0.write(bytes: $1.bytes) }
+                output.write(list: status.verdicts) { $0.write(verdict: $1) }
             }
         }
     }
@@ -72,6 +80,11 @@ struct RequestCall: Equatable {
                     expiry: try input.optional { try $0.time() }
                 )
                 status.key = try input.optional { FeedKey(arn: try $0.text(), aliases: try $0.list { try $0.text() }) }
+                status.lastMatch = try input.optional { try $0.time() }
+                status.brokenFields = [BrokenField](
+                    stored: try input.optional { try JSONValue(parsing: try $0.bytes()) }
+                )
+                status.verdicts = Array(try input.list { try $0.verdict() }.prefix(FeedVerdict.maximumCount))
                 return status
             }
         }
@@ -103,6 +116,17 @@ extension FeedEncoder {
         }
         write(flag: attachment.isOrdered)
         write(flag: attachment.isRunning)
+        write(list: attachment.readFields) { $0.write(bytes: $1.text.utf8) }
+        write(number: attachment.expressionMark)
+    }
+
+    fileprivate mutating func write(verdict: FeedVerdict) {
+        write(text: verdict.id)
+        write(number: verdict.sequence)
+        write(time: verdict.time)
+        for text in [verdict.source, verdict.detailType] { write(optional: text) { $0.write(bytes: $1.utf8) } }
+        write(list: verdict.reasons) { $0.write(text: $1) }
+        write(flag: verdict.lacksMetadata)
     }
 
     fileprivate mutating func write(start: FeedStart) {
@@ -141,12 +165,30 @@ extension FeedDecoder {
             metadata: try optional { try $0.text() },
             systemMetadata: try optional { try $0.text() }
         )
-        return FeedAttachment(
+        var attachment: FeedAttachment = FeedAttachment(
             author: author,
             filter: filter,
             targetARN: target,
             isOrdered: try flag(),
             isRunning: try flag()
+        )
+        attachment.readFields = try list { TextKey(try $0.name()) }
+        attachment.expressionMark = UInt32(truncatingIfNeeded: try number())
+        return attachment
+    }
+
+    /// A text from an event or an expression, which can have any characters.
+    private mutating func name() throws -> String { String(decoding: try bytes().prefix(2_048), as: UTF8.self) }
+
+    fileprivate mutating func verdict() throws -> FeedVerdict {
+        FeedVerdict(
+            id: try text(),
+            sequence: try number(),
+            time: try time(),
+            source: try optional { try $0.name() },
+            detailType: try optional { try $0.name() },
+            reasons: Array(try list { try $0.text() }.prefix(FeedVerdict.maximumCount)),
+            lacksMetadata: try flag()
         )
     }
 

@@ -1,5 +1,6 @@
 import Delivery
 import Queues
+import SansIO
 
 /// Hears of everything that keeps events from their targets. Failures arrive without the texts that a tenant's key protects.
 package protocol DeliveryObserver: AnyObject {
@@ -19,6 +20,10 @@ package protocol DeliveryObserver: AnyObject {
     func noteRenaming(ofLettersIn queue: QueueKey)
     /// A subscriber has an obstacle, lags close to the retention, or has lost so many events.
     func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64)
+    /// A classic bus with subscriptions has an event, at a steady time.
+    func sample(_ event: ArrivingEvent, on bus: BusAddress, at time: Timestamp)
+    /// The fields that are broken for a subscriber of a bus of this cell may have changed.
+    func noteContract(of subscriber: SubscriberARN, on bus: RetainedBusARN)
     /// Nil unless the target fails, or has not caught up since.
     func lastFailure(of revision: TargetRevision) -> DeliveryFailure?
 }

@@ -1,4 +1,5 @@
 import Delivery
+import EventModel
 import SansIO
 import StorePorts
 
@@ -12,6 +13,8 @@ package final class SubscriberTargets {
     package var position: ([DeliveryAttempt]) -> QueueSend.Row? = { _ in nil }
     /// How the subscriber with an ARN does; nil if there is none.
     package var standing: (String) -> SubscriberStanding? = { _ in nil }
+    /// The broken fields of a subscriber with an ARN, as the owner of its bus knows them.
+    package var brokenFields: (_ subscriber: String, _ owner: AccountID) -> [BrokenField] = { _, _ in [] }
     /// False only if an active account of this cell certainly has no such subscriber on a bus.
     package var mayExist: (SubscriberARN, RetainedBusARN) -> Bool = { _, _ in true }
 }
@@ -25,6 +28,8 @@ package struct SubscriberStanding {
     package var obstacle: DeliveryFailure?
     /// When the retention deletes the event at the position, by the wall clock; nil unless that is soon.
     package var expiry: Timestamp?
+    /// Nil until the owner of the bus has answered.
+    package var brokenFields: [BrokenField]?
 
     package init(isRunning: Bool, lag: UInt64) { (self.isRunning, self.lag) = (isRunning, lag) }
 }

@@ -191,6 +191,7 @@ package final class BusIntake {
         guard outcome.isReadable else {
             return .refused(hasItsShare ? IntakeRefusal(unmatchable: event) : .later(Self.pauseAfterCostlyEvents))
         }
+        if !place.matcher.subscribedRules.isEmpty { noteForSubscribers(event, by: path, outcome, at: batch.now) }
         let watched = context.tails.isWatching(path.destination) ? WatchedEvent(event, on: path.destination) : nil
         guard !outcome.targets.isEmpty else {
             if awaitsRule { return refuse(.pending, event, path) }
@@ -232,6 +233,17 @@ package final class BusIntake {
             batch.remembered.append(IntakeBatch.Remembered(id: id, path: path))
         }
         return .taken
+    }
+
+    @inline(never)
+    private func noteForSubscribers(
+        _ event: ArrivingEvent,
+        by path: IntakePath,
+        _ outcome: BusMatcher.Outcome,
+        at now: Timestamp
+    ) {
+        for mark in outcome.marks { mark.noteMatch(at: now) }
+        if path.rules == nil { context.observer?.sample(event, on: path.destination, at: now) }
     }
 
     /// Gives an event from another region its id and time here. Returns what the history gets of that, if there is one.

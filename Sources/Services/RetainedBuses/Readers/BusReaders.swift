@@ -19,6 +19,7 @@ package final class BusReaders: OwnerFeed {
     private let requests: FeedRequests
     private let scanner: FeedScanner
     private let silent: SilentReaders
+    private let contracts: ContractWatch
     /// The buses whose review has not begun.
     private var unreviewed: Set<RetainedBusARN> = []
     private var reviewed: [RetainedBusARN: Timestamp] = [:]
@@ -31,6 +32,10 @@ package final class BusReaders: OwnerFeed {
         requests = FeedRequests(roster, access: access, past: past)
         scanner = FeedScanner(roster, access: access, past: past)
         silent = SilentReaders(router, roster: roster)
+        contracts = ContractWatch(roster, access: access)
+        router.context.subscribers.brokenFields = { [weak self] arn, owner in
+            SubscriberARN(arn).flatMap { self?.reader($0, owner: owner) }?.brokenFields ?? []
+        }
         router.durableServices.add(roster.revocations, roster.table)
         roster.onChange = { [weak self] in self?.noteChange(of: $0) }
         roster.table.onChange = { [weak self] in self?.watch($0.account) }
@@ -38,7 +43,10 @@ package final class BusReaders: OwnerFeed {
             self?.watch(key.account)
             if let bus = self?.roster.table[key]?.link.bus { self?.review(bus) }
         }
-        buses.onAppend = { [weak scanner] bus, _ in scanner?.noteAppend(to: bus) }
+        buses.onAppend = { [weak self] bus, _ in
+            self?.scanner.noteAppend(to: bus)
+            self?.contracts.noteChange(of: bus)
+        }
         buses.onChange = { [weak self] in self?.review($0) }
         buses.hold = { [weak self] in self?.hold(on: $0, isShortOfSpace: $1) }
         buses.isInUse = { [weak roster] in roster?.count(on: $0) ?? 0 > 0 }
@@ -90,9 +98,7 @@ package final class BusReaders: OwnerFeed {
 
     /// Only the limits of that, for a reader whom another action lets see the events.
     package func limits(of author: Subscription, on bus: RetainedBusARN) throws(FeedRefusal) -> Entitlement {
-        var entitlement: Entitlement = try Entitlement(work: context.work(about: author.account)) { _, _ in nil }
-        try access.limit(&entitlement, of: author, keys: try FeedFilter().conditionKeys(), on: bus)
-        return entitlement
+        try access.limits(of: author, keys: try FeedFilter().conditionKeys(), on: bus)
     }
 
     /// The ways of events out of an account's buses, for the dry run of a guardrail. Each function returns those of one subscriber.
@@ -137,7 +143,10 @@ package final class BusReaders: OwnerFeed {
 
     private func noteChange(of link: FeedLink) {
         scanner.restart(link)
-        guard roster[link]?.isRevoked ?? true, !context.isPaused(link.bus.account) else { return }
+        guard !context.isPaused(link.bus.account) else { return }
+        context.observer?.noteContract(of: link.subscriber, on: link.bus)
+        guard roster[link]?.isRevoked ?? true else { return }
+        contracts.noteChange(of: link.bus)
         access.buses.reviewRetention(of: link.bus)
     }
 
@@ -153,7 +162,9 @@ package final class BusReaders: OwnerFeed {
             lag: log.head.next - position.next,
             isRevoked: reader.isRevoked,
             withdrawn: reader.progress.withdrawn.map(context.clock.wallTime(of:)),
-            isHolding: reader.isHolding(at: context.clock.now, isShortOfSpace: false)
+            isHolding: reader.isHolding(at: context.clock.now, isShortOfSpace: false),
+            lastMatch: reader.progress.lastMatch,
+            brokenFields: reader.brokenFields
         )
     }
 

@@ -11,12 +11,15 @@ final class FeedRequests {
     static let maximumReaders: Int = 10_000
     /// How far the clock of a client may be ahead.
     private static let clockSkew: Duration = .seconds(5)
+    private static let searchesPerAccount: Int = 4
 
     private let access: ReaderAccess
     private let roster: ReaderRoster
     private let past: PastReads
     /// The sequences that requests have found and not stored yet. They hold the log meanwhile.
     private var claims: [RetainedBusARN: [UInt64]] = [:]
+    /// How many explanations each account waits for.
+    private var searches: [AccountID: Int] = [:]
 
     init(_ roster: ReaderRoster, access: ReaderAccess, past: PastReads) {
         (self.roster, self.access, self.past) = (roster, access, past)
@@ -33,6 +36,7 @@ final class FeedRequests {
             case .attach(let claimed, let start): try attach(claimed, at: start, link, log, completion)
             case .seek(let point): try seek(point, link, log, completion)
             case .report(let position): try report(position, link, log, completion)
+            case .explain(let event): try explain(event, link, log, completion)
             case .detach: detach(link, completion)
             }
         } catch {
@@ -122,6 +126,7 @@ final class FeedRequests {
                 let reader: Reader = try roster.attached(link, to: log)
                 var record: ReaderRecord = reader.record
                 record.progress = ReaderProgress(position: position, withdrawn: reader.progress.withdrawn)
+                record.progress.lastMatch = reader.progress.lastMatch
                 return record
             }
         }
@@ -133,6 +138,27 @@ final class FeedRequests {
         roster.saveLater(reader)
         if let refusal { throw refusal }
         status(of: reader, at: place, in: log, completion)
+    }
+
+    private func explain(
+        _ event: String?,
+        _ link: FeedLink,
+        _ log: BusLog,
+        _ completion: @escaping FeedCompletion<FeedStatus>
+    ) throws(FeedRefusal) {
+        let reader: Reader = try roster.attached(link, to: log)
+        _ = try access.entitlement(of: reader)
+        let account: AccountID = link.subscriber.account
+        guard searches[account, default: 0] < Self.searchesPerAccount else {
+            throw FeedRefusal(.unavailable, "Account \(account) waits for other explanations. Try again later.")
+        }
+        searches[account, default: 0] += 1
+        VerdictSearch(event, on: link, in: log, roster, access, past).run { [self] result in
+            searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
+            var status: FeedStatus = FeedStatus(position: log.shown(reader.progress.position), head: log.head)
+            do throws(FeedRefusal) { status.verdicts = try result.get() } catch { return completion(.failure(error)) }
+            completion(.success(status))
+        }
     }
 
     private func detach(_ link: FeedLink, _ completion: @escaping FeedCompletion<FeedStatus>) {
@@ -237,6 +263,7 @@ final class FeedRequests {
             let expiry: Timestamp? = expires ? time.map(log.expiry(ofEventAt:)) : nil
             var status: FeedStatus = FeedStatus(position: position, head: log.head, oldestTime: time, expiry: expiry)
             status.key = FeedKey(of: log.bus, in: context.keys)
+            (status.lastMatch, status.brokenFields) = (reader.progress.lastMatch, reader.brokenFields)
             completion(.success(status))
         }
         if let events = log.recent(from: oldest.next) { return answer(events.first?.time) }

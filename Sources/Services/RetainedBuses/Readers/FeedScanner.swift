@@ -134,6 +134,9 @@ final class FeedScanner {
             var filling: PageFilling = PageFilling(page, for: read, entitlement, filter, head, context)
             try filling.take(events)
             page = filling.page
+            if let last = page.events.last {
+                reader.progress.lastMatch = max(last.time, reader.progress.lastMatch ?? .zero)
+            }
             settleChunk(of: scan, at: &page, isFull: filling.isFull, used: filling.scannedBytes)
         }
         scan.cursor = page.next.next

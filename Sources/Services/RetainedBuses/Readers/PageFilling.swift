@@ -89,7 +89,7 @@ struct PageFilling {
     }
 
     /// A pattern that only asks for absence would match the Base64 of other data.
-    private static func hasJSON(_ event: RetainedEvent) -> Bool {
+    static func hasJSON(_ event: RetainedEvent) -> Bool {
         guard let document = event.document else { return false }
         return document.data.first != UInt8(ascii: "\"")
             || document[.contentType].map(RetainedDocument.isJSON(contentType:)) == true

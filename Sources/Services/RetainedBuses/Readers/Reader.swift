@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import BusFeeds
 import EventModel
@@ -21,6 +22,8 @@ final class Reader {
     var isHeard: Bool = false
     /// Whether this cell has purged its account since its last request.
     var isPurged: Bool = false
+    /// What the policy withheld from it when that was last asked; nil before, and while it is refused.
+    var limits: [EventLimit]?
     /// How much its next read of the past asks the store for.
     var chunkBytes: Int = PastReads.chunkBytes.lowerBound
     /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
@@ -36,6 +39,18 @@ final class Reader {
     /// Whose turns its work takes. An account of another cell has its own too, so that it delays neither the owner nor other
     /// subscribers. The shard remembers only those that a bus's policy has admitted.
     var payer: WorkOwner { .account(link.subscriber.account) }
+
+    var readsFields: Bool { !record.attachment.filter.isEmpty || !record.attachment.readFields.isEmpty }
+
+    /// A fingerprint of its filter and its expressions.
+    var terms: UInt32 {
+        UInt32(truncatingIfNeeded: Fingerprint.of(filter.key.text.utf8)) ^ record.attachment.expressionMark
+    }
+
+    /// Without those from before its last change.
+    var brokenFields: [BrokenField] {
+        isRevoked ? [] : progress.brokenFields.filter { $0.lasts(under: terms, in: nil) }
+    }
 
     func hasSameFilter(as other: FeedAttachment) -> Bool { record.attachment.filter == other.filter }
 
@@ -98,4 +113,7 @@ package struct ReaderView: Equatable, Sendable {
     package let withdrawn: Timestamp?
     /// Whether the default retention keeps events for it.
     package let isHolding: Bool
+    /// The wall time of the latest event that it has got.
+    package let lastMatch: Timestamp?
+    package let brokenFields: [BrokenField]
 }

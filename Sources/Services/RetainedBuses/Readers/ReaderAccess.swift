@@ -34,6 +34,9 @@ struct ReaderAccess {
             (texts[0] + texts[1]).utf8.allSatisfy({ (0x21..<0x7F).contains($0) }),
             SubscriberARN(texts[0]) == link.subscriber
         else { throw FeedRefusal(.invalid, "The name of the subscriber, of its author or of its target is not valid.") }
+        guard claimed.readFields.count <= FeedAttachment.maximumReadFields,
+            claimed.readFields.allSatisfy({ $0.text.utf8.count <= BrokenField.maximumNameBytes })
+        else { throw FeedRefusal(.invalid, "The subscriber names too many fields, or too long ones.") }
         guard author.account == account, ARN(author.principal).flatMap({ AccountID($0.account) }) == account else {
             throw FeedRefusal(.denied, "The author of a subscriber must belong to its account, \(account).")
         }
@@ -80,11 +83,44 @@ struct ReaderAccess {
         do throws(FeedRefusal) {
             let keys: ConditionValues = try reader.filter.conditionKeys.get()
             let found: Entitlement = try entitlement(of: reader.record.attachment.author, keys: keys, on: reader.link)
-            reader.progress.withdrawn = nil
+            (reader.progress.withdrawn, reader.limits) = (nil, found.limits)
             return found
         } catch {
+            reader.limits = nil
             if error.code == .denied, reader.progress.withdrawn == nil { reader.progress.withdrawn = context.clock.now }
             throw error
+        }
+    }
+
+    /// Only the limits of that, for all kinds of events.
+    func limits(of reader: Reader) throws(FeedRefusal) -> Entitlement {
+        try limits(
+            of: reader.record.attachment.author,
+            keys: try reader.filter.conditionKeys.get(),
+            on: reader.link.bus
+        )
+    }
+
+    func limits(of author: Subscription, keys: ConditionValues, on bus: RetainedBusARN) throws(FeedRefusal)
+        -> Entitlement
+    {
+        var entitlement: Entitlement = try Entitlement(work: context.work(about: author.account)) { _, _ in nil }
+        try limit(&entitlement, of: author, keys: keys, on: bus)
+        return entitlement
+    }
+
+    /// What a subscriber could have without its filter on metadata; nil if the policies demand that filter.
+    func entitlementWithoutMetadata(of reader: Reader) -> Entitlement? {
+        var filter: FeedFilter = reader.filter.filter
+        filter.metadata = nil
+        do throws(FeedRefusal) {
+            return try entitlement(
+                of: reader.record.attachment.author,
+                keys: try filter.conditionKeys(),
+                on: reader.link
+            )
+        } catch {
+            return nil
         }
     }
 
@@ -100,7 +136,12 @@ struct ReaderAccess {
     }
 
     /// Adds what the policy of a bus withholds from an author. It withholds nothing from the owner.
-    func limit(_ entitlement: inout Entitlement, of author: Subscription, keys: ConditionValues, on bus: RetainedBusARN)
+    private func limit(
+        _ entitlement: inout Entitlement,
+        of author: Subscription,
+        keys: ConditionValues,
+        on bus: RetainedBusARN
+    )
         throws(FeedRefusal)
     {
         guard author.account != bus.account else { return }

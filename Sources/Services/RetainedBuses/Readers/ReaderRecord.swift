@@ -38,6 +38,7 @@ package struct ReaderRecord: ResourceRecord {
             "attachedEpoch": .integer(epoch), "epoch": .integer(progress.position.epoch),
             // A fixed width, so that an owner at its memory limit can still store positions.
             "next": .string(RetainedEvent.text(ofSequence: progress.position.next)),
+            "lastMatch": .string(RetainedEvent.text(ofSequence: UInt64(max(0, progress.lastMatch?.milliseconds ?? 0)))),
             "created": .integer(created.milliseconds), "modified": .integer(modified.milliseconds),
             "compiledBytes": .integer(compiledBytes),
         ]
@@ -46,6 +47,11 @@ package struct ReaderRecord: ResourceRecord {
         object["systemMetadata"] = attachment.filter.systemMetadata.map(JSONValue.string)
         object["withdrawn"] = progress.withdrawn.map { .integer($0.milliseconds) }
         object["unhosted"] = progress.unhosted.map { .integer($0.milliseconds) }
+        object["brokenFields"] = progress.brokenFields.stored
+        if attachment.expressionMark != 0 { object["expressionMark"] = .integer(attachment.expressionMark) }
+        if !attachment.readFields.isEmpty {
+            object["readFields"] = .array(attachment.readFields.map { .string($0.text) })
+        }
         return object
     }
 }
@@ -90,10 +96,16 @@ extension ReaderRecord {
             modified: modified,
             compiledBytes: compiledBytes
         )
+        attachment.readFields = object["readFields"]?.array?.compactMap(\.string).map { TextKey($0) } ?? []
+        attachment.expressionMark = UInt32(truncatingIfNeeded: object["expressionMark"]?.integer ?? 0)
+        progress.brokenFields = [BrokenField](stored: object["brokenFields"])
+        if let time = object["lastMatch"]?.string.flatMap({ Int64($0) }), (1...1 << 46).contains(time) {
+            progress.lastMatch = Timestamp(milliseconds: time)
+        }
     }
 }
 
-/// What decides whether a subscriber holds the log. It is stored lazily.
+/// What decides whether a subscriber holds the log, and what the owner has noticed about it. It is stored lazily.
 struct ReaderProgress: Equatable {
     /// The subscriber needs nothing before it. It may be ``BusPosition/finished``.
     var position: BusPosition
@@ -101,6 +113,9 @@ struct ReaderProgress: Equatable {
     var withdrawn: Timestamp?
     /// Since when no cell hosts its account, by the steady clock.
     var unhosted: Timestamp?
+    /// The wall time of the latest event that it has got.
+    var lastMatch: Timestamp?
+    var brokenFields: [BrokenField] = []
 }
 
 /// The owner of a bus has ended a subscriber for ever.

@@ -187,7 +187,12 @@ final class ReaderRoster {
                 var record: ReaderRecord = reader.record
                 record.progress = reader.progress
                 // A hold that ends frees space.
-                var write: PreparedWrite = try table.prepare(record, at: record.key)
+                var write: PreparedWrite
+                do throws(ResourceError) { write = try table.prepare(record, at: record.key) } catch {
+                    // An owner at its memory limit still stores positions.
+                    record.progress.brokenFields = []
+                    write = try table.prepare(record, at: record.key)
+                }
                 write.change.usesReserve = true
                 return write
             }

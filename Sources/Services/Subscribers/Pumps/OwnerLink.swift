@@ -17,9 +17,16 @@ struct OwnerLink {
     private(set) var head: UInt64 = 0
     /// The position that the owner was told last.
     var reported: BusPosition?
+    /// Whether the bus had new events before the latest status. The owner may not have sampled them by then.
+    private(set) var isStatusEarly: Bool = false
+    private var eventsHeardAt: Timestamp?
     private var refusals: Int = 0
 
+    private static let samplingTime: Duration = .seconds(10)
+
     mutating func note(_ status: FeedStatus, now: Timestamp) {
+        if let former = self.status, former.head != status.head { eventsHeardAt = now }
+        isStatusEarly = eventsHeardAt.map { now - $0 < Self.samplingTime } ?? false
         (self.status, heardAt, head) = (status, now, status.head.next)
     }
 

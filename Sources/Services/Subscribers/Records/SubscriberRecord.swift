@@ -1,6 +1,9 @@
 import BusFeeds
 import EventModel
+import EventShapes
+import Expressions
 import RetainedModel
+import Router
 import RuleCatalog
 import SansIO
 import ServiceKit
@@ -30,7 +33,10 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
     package internal(set) var isRevoked: Bool = false
     package var description: String?
     /// `InvokeConfiguration`, `Transformer`, `BatchConfiguration`, `RetryPolicy` and `OnFailureConfiguration`, as the API got them.
-    package var configuration: JSONObject
+    package var configuration: JSONObject {
+        didSet { reading = ExpressionReading(configuration) }
+    }
+    private var reading: ExpressionReading
     /// What only the API reads, such as the digest of the request that had the client token.
     package var notes: JSONObject = [:]
     package var clientToken: String?
@@ -47,8 +53,10 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
         configuration: JSONObject,
         createdAt: Timestamp
     ) {
-        (self.arn, self.bus, self.author, self.configuration) = (arn, bus, author, configuration)
+        (self.arn, self.bus, self.author) = (arn, bus, author)
+        self.configuration = configuration
         (self.createdAt, modifiedAt) = (createdAt, createdAt)
+        reading = ExpressionReading(configuration)
     }
 
     package var targetARN: String { invocation?["TargetArn"]?.string ?? "" }
@@ -60,7 +68,15 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
     private var invocation: JSONObject? { configuration["InvokeConfiguration"]?.object }
 
     var attachment: FeedAttachment {
-        FeedAttachment(author: author, filter: filter, targetARN: targetARN, isOrdered: isOrdered, isRunning: isRunning)
+        var attachment: FeedAttachment = FeedAttachment(
+            author: author,
+            filter: filter,
+            targetARN: targetARN,
+            isOrdered: isOrdered,
+            isRunning: isRunning
+        )
+        (attachment.readFields, attachment.expressionMark) = (reading.fields, reading.mark)
+        return attachment
     }
 
     package init?(_ object: JSONObject) {
@@ -108,6 +124,27 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
         object["description"] = description.map(JSONValue.string)
         object["clientToken"] = clientToken.map(JSONValue.string)
         return object
+    }
+}
+
+/// What the expressions of a subscriber read, so that the owner of the bus can watch these fields.
+private struct ExpressionReading: Equatable {
+    var fields: [TextKey] = []
+    var mark: UInt32 = 0
+
+    init(_ configuration: JSONObject) {
+        let templates: [String] = SubscriberTarget.expressions(in: .object(configuration))
+        guard !templates.isEmpty else { return }
+        var names: Set<TextKey> = []
+        // The API reports an expression that is not valid.
+        for template in templates where template.unicodeScalars.count <= Expression.usualLength {
+            guard case .success(let expression) = Result(catching: { try Expression(template: template) }) else {
+                continue
+            }
+            names.formUnion(ReadFields.of(expression).filter { $0.text.utf8.count <= BrokenField.maximumNameBytes })
+        }
+        fields = Array(names.sorted().prefix(FeedAttachment.maximumReadFields))
+        mark = UInt32(truncatingIfNeeded: Fingerprint.of(templates.joined().utf8))
     }
 }
 
