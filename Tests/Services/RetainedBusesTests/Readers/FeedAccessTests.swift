@@ -166,8 +166,9 @@ import Testing
         scene.enforce(single, on: account)
         #expect(scene.drain(client, through: feed) == [2])
         let events = Array(try #require(try scene.log.recent(from: 1)))
-        #expect(scene.readers.mayHandOver(events, on: client.link) == (account == FeedScene.team))
-        #expect(scene.readers.mayHandOver([events[1]], on: client.link))
+        let page = { FeedPage(events: $0, next: client.position, head: 3) }
+        #expect(scene.readers.mayHandOver(page(events), on: client.link) == (account == FeedScene.team))
+        #expect(scene.readers.mayHandOver(page([events[1]]), on: client.link))
     }
 
     @Test func aDenyOfSingleEventsHoldsInTheOwnersAccountToo() throws {
