@@ -22,6 +22,9 @@ static const busbar_console_file files[] = {
     BEGIN("api/letters.js")
 #embed "web/api/letters.js"
     END
+    BEGIN("api/metrics.js")
+#embed "web/api/metrics.js"
+    END
     BEGIN("api/rest.js")
 #embed "web/api/rest.js"
     END
@@ -184,8 +187,14 @@ static const busbar_console_file files[] = {
     BEGIN("pages/subscribers.js")
 #embed "web/pages/subscribers.js"
     END
+    BEGIN("pages/subscription-classic.js")
+#embed "web/pages/subscription-classic.js"
+    END
     BEGIN("pages/subscription-form.js")
 #embed "web/pages/subscription-form.js"
+    END
+    BEGIN("pages/subscription.js")
+#embed "web/pages/subscription.js"
     END
     BEGIN("pages/subscriptions.js")
 #embed "web/pages/subscriptions.js"
@@ -249,6 +258,12 @@ static const busbar_console_file files[] = {
     END
     BEGIN("subscriptions/subscriber.js")
 #embed "web/subscriptions/subscriber.js"
+    END
+    BEGIN("ui/activity.js")
+#embed "web/ui/activity.js"
+    END
+    BEGIN("ui/accounts.js")
+#embed "web/ui/accounts.js"
     END
     BEGIN("ui/advice.js")
 #embed "web/ui/advice.js"
@@ -327,6 +342,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("ui/target-picker.js")
 #embed "web/ui/target-picker.js"
+    END
+    BEGIN("ui/verdict.js")
+#embed "web/ui/verdict.js"
     END
     BEGIN("ui/widgets.js")
 #embed "web/ui/widgets.js"

@@ -21,8 +21,8 @@ import { rulePage } from "./pages/rule.js";
 import { scheduleGroupPage, schedulePage, schedulesPage } from "./pages/schedules.js";
 import { searchPage } from "./pages/search.js";
 import { sourcePage, sourcesPage } from "./pages/sources.js";
-import { subscriberPage } from "./pages/subscriber.js";
-import { subscriptionPage, subscriptionsPage } from "./pages/subscriptions.js";
+import { subscriberPage, subscriptionPage } from "./pages/subscription.js";
+import { subscriptionsPage } from "./pages/subscriptions.js";
 import { timelinePage } from "./pages/timeline.js";
 import { usagePage } from "./pages/usage.js";
 

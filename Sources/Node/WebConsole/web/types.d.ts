@@ -111,6 +111,8 @@ interface MapBus extends Workload {
   arn: string;
   rules: number;
   unmatched: number;
+  /** The ARNs of rules of other accounts. */
+  subscriptions?: string[];
   policy?: string;
 }
 
@@ -118,6 +120,7 @@ interface MapRule {
   name: string;
   bus: string;
   arn: string;
+  createdBy: string;
   isEnabled: boolean;
   matched: number;
   targets: { id: string; arn: string }[];

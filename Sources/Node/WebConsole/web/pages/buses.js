@@ -1,12 +1,14 @@
 import { call } from "../api/client.js";
+import { partsOfInbox } from "../subscriptions/parts.js";
+import { activityCard, busActivity } from "../ui/activity.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { relative } from "../ui/format.js";
 import { eventsCall, field, input, required } from "../ui/forms.js";
 import { aboutAll, aboutBus, healthPart, healthState } from "../ui/health.js";
-import { href, resource } from "../ui/names.js";
+import { href, resource, subscriptionUrl } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
-import { badge, button, heading, link, muted } from "../ui/widgets.js";
+import { badge, button, heading, link, muted, notice } from "../ui/widgets.js";
 import { policyCard } from "./policy.js";
 import { createRetainedBus, retainedBusesPart } from "./retained-bus.js";
 import { sharingCard } from "./sharing.js";
@@ -31,6 +33,18 @@ export const createBus = (proposed, done) =>
     done: done ?? ((_, { name }) => location.assign(href(["buses", name]))),
   });
 
+/** @param {Fields} bus */
+function access(bus) {
+  if (bus.Policy) return badge("info", "By policy");
+  return partsOfInbox(bus) ? badge("info", "Subscription") : badge("plain", "This account");
+}
+
+/** @param {Fields} bus */
+function descriptionOf(bus) {
+  const inbox = partsOfInbox(bus);
+  return inbox ? `Gets the events of the subscription ${inbox.outer.Name}` : bus.Description;
+}
+
 /** @param {View} view */
 export async function busesPage(view) {
   const list = listCard("Classic buses", view, {
@@ -42,8 +56,8 @@ export async function busesPage(view) {
     columns: [
       { title: "Name", cell: (bus) => resource(bus.Arn) },
       { title: "Health", cell: (bus) => healthState(bus.health) },
-      { title: "Description", cell: (bus) => muted(bus.Description ?? "–") },
-      { title: "Access", cell: (bus) => (bus.Policy ? badge("info", "By policy") : badge("plain", "This account")) },
+      { title: "Description", cell: (bus) => muted(descriptionOf(bus) ?? "–") },
+      { title: "Access", cell: access },
       { title: "Created", isNumber: true, cell: (bus) => relative(bus.CreationTime * 1000) },
     ],
     none: { title: "No buses found", text: "There are none on this page." },
@@ -113,6 +127,7 @@ export async function busPage(view) {
   const [name] = view.params;
   const read = () => call("events", "DescribeEventBus", { Name: name });
   const bus = await read();
+  const inbox = partsOfInbox(bus);
   /** @param {string} Policy */
   const put = (Policy) =>
     Policy
@@ -133,12 +148,17 @@ export async function busPage(view) {
     link(href(["buses", name, "new-rule"]), "Create rule", "button primary"),
   ];
   return [
-    heading(name, bus.Description || bus.Arn, controls, link("#/buses", "Buses")),
+    heading(name, (!inbox && bus.Description) || bus.Arn, controls, link("#/buses", "Buses")),
     healthPart(view.signal, aboutBus(bus.Arn)),
+    inbox &&
+      notice("info", [
+        "This bus gets the events of the subscription ",
+        link(subscriptionUrl(inbox.rule), inbox.outer.Name),
+      ]),
+    activityCard(busActivity(name), view.signal),
     ruleList(view, name),
-    sharingCard(bus, view.reload),
-    allowedCard(bus, view.reload),
     subscribersCard(name),
+    h("div", "columns", allowedCard(bus, view.reload), sharingCard(bus, view.reload)),
     policyCard(bus.Policy, { Action: "events:PutEvents", Resource: bus.Arn }, { read, put }, view.reload),
   ];
 }

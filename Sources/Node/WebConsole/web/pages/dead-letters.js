@@ -1,6 +1,7 @@
 import { call } from "../api/client.js";
 import { readHealth } from "../api/health.js";
 import { isSubscription, LetterWalk } from "../api/letters.js";
+import { activityCard, queueActivity } from "../ui/activity.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { fill, h } from "../ui/dom.js";
 import { bytes, count, duration, number, relative } from "../ui/format.js";
@@ -26,7 +27,7 @@ import {
   padded,
 } from "../ui/widgets.js";
 import { letterList, originOf } from "./letter-list.js";
-import { queueCharts, sizeColumns } from "./queues.js";
+import { sizeColumns } from "./queues.js";
 import { purgeDialog, redriveDialog, sendDialog } from "./redrive.js";
 
 /** Counting reads each letter, so a long queue is counted only on request. */
@@ -245,6 +246,6 @@ export async function deadLettersPage(view) {
       "Letters",
       lazy(() => letterList(choice, view)),
     ),
-    isQueue && queueCharts(queue, view),
+    isQueue && activityCard(queueActivity(queue), view.signal),
   ];
 }

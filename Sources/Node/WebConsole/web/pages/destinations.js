@@ -3,6 +3,7 @@
 import { listConnections } from "../api/catalog.js";
 import { call } from "../api/client.js";
 import { narrow, readHealth } from "../api/health.js";
+import { activityCard, webhookActivity } from "../ui/activity.js";
 import { choice } from "../ui/choice.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -160,6 +161,7 @@ export async function destinationPage(view) {
     heading(Name, destination.Description || "API destination", controls, link("#/destinations", "Webhooks")),
     destination.Paused && pausedNotice(),
     healthPart(view.signal, scope),
+    activityCard(webhookActivity(Name), view.signal),
     card("Details", live(view.signal, details), link("#/buses", "Add it to a rule as a target")),
     settingsCard(Name, view),
   ];

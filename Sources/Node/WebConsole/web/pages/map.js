@@ -3,6 +3,8 @@
 import { call } from "../api/client.js";
 import { narrow } from "../api/health.js";
 import { tenant } from "../api/session.js";
+import { prefix } from "../subscriptions/parts.js";
+import { named } from "../ui/accounts.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -10,8 +12,9 @@ import { count, number, sentence } from "../ui/format.js";
 import { aboutBus, amounts, severity, verdict, worst } from "../ui/health.js";
 import { icon } from "../ui/icons.js";
 import { lazy } from "../ui/live.js";
-import { describe, href, subscriptionUrl } from "../ui/names.js";
+import { describe, href, ruleOf, subscriptionUrl } from "../ui/names.js";
 import { lagText, stateOf } from "../ui/position.js";
+import { verdictOf } from "../ui/verdict.js";
 import { empty, link, notice } from "../ui/widgets.js";
 import { grants } from "./sharing.js";
 
@@ -20,8 +23,15 @@ import { grants } from "./sharing.js";
 const maximumSenders = 5;
 
 /**
- * @param {{ name: string, icon: import("../ui/icons.js").IconName, url?: string }} place
- * @param {string} note
+ * Nothing before the second reading.
+ * @param {number | undefined} rate
+ * @param {string} noun
+ */
+const perSecond = (rate, noun) => rate !== undefined && `${number(rate)} ${noun}/s`;
+
+/**
+ * @param {{ name: string, label?: Content, icon: import("../ui/icons.js").IconName, url?: string }} place
+ * @param {Content} note
  * @param {string | false} [style]
  */
 const node = (place, note, style) =>
@@ -29,8 +39,29 @@ const node = (place, note, style) =>
     place.url ? "a" : "div",
     { class: `node ${style || ""}`, href: place.url, title: place.name },
     icon(place.icon),
-    h("div", "", h("strong", "", place.name), h("small", "", note)),
+    h("div", "", h("strong", "", place.label ?? place.name), h("small", "", note)),
   );
+
+/** @param {Content[]} parts Those without a value are left out. */
+const dotted = (...parts) => parts.filter(Boolean).flatMap((part, index) => (index > 0 ? [" · ", part] : [part]));
+
+/**
+ * @param {string} id
+ * @param {Content} note
+ * @param {{ url?: string, style?: string }} options
+ */
+const accountNode = (id, note, { url, style } = {}) =>
+  node(
+    { name: id, label: named(id, (name) => name ?? id), icon: "account", url },
+    [named(id, (name) => name && h("span", "line", id)), note],
+    style,
+  );
+
+/**
+ * Nothing for this account.
+ * @param {string} id
+ */
+const other = (id) => id && id !== tenant().account && named(id, (name) => (name ? `${name} (${id})` : id));
 
 /**
  * @param {string} title
@@ -40,20 +71,24 @@ const shield = (title, body) =>
   h("button", { class: "shield", title, "aria-label": title, onclick: () => dialog(title, body()) }, icon("shield"));
 
 /**
- * The accounts that the policy of a bus lets put events, with their statements, and the subscriptions to it that are not fine.
- * @param {Pick<MapBus, "name" | "arn" | "policy">} bus
+ * The accounts that the policy of a bus lets put events, with their statements, and those whose events it gets by a subscription.
+ * @param {Pick<MapBus, "name" | "arn" | "policy" | "subscriptions">} bus
  * @param {Health} health
  */
 function senders(bus, health) {
-  const subscriptions = health.records
-    .filter(({ kind, target }) => kind === "subscription" && target === bus.arn)
-    .slice(0, maximumSenders)
-    .map((record) => {
-      const { tone, label } = verdict(record);
-      const place = { ...describe(record.rule), url: subscriptionUrl(record.rule) };
-      const note = ["Subscription", label, ...amounts([record])].join(" · ");
-      return h("li", record.state === "failing" ? "broken" : "", node(place, note, tone));
-    });
+  const records = health.records.filter(({ kind, target }) => kind === "subscription" && target === bus.arn);
+  const rules = [...new Set([...records.map(({ rule }) => rule), ...(bus.subscriptions ?? [])])];
+  const isInbox = rules.length > 0 && bus.name.startsWith(prefix);
+  const subscriptions = rules.slice(0, maximumSenders).map((rule) => {
+    const record = records.find((one) => one.rule === rule);
+    const note = dotted(
+      `Its bus ${ruleOf(rule).bus}`,
+      record && verdict(record).label,
+      ...amounts(record ? [record] : []),
+    );
+    const options = { url: subscriptionUrl(rule), style: record && verdict(record).tone };
+    return h("li", record?.state === "failing" ? "broken" : "", accountNode(describe(rule).account, note, options));
+  });
   /** @type {Map<string, Fields[]>} */
   const found = new Map();
   for (const { name, statement } of grants(bus.policy)) found.set(name, [...(found.get(name) ?? []), statement]);
@@ -61,7 +96,7 @@ function senders(bus, health) {
     h(
       "li",
       "",
-      node({ name, icon: "account" }, statements.every((one) => one.Condition) ? "With conditions" : "By bus policy"),
+      accountNode(name, statements.every((one) => one.Condition) ? "With conditions" : "By bus policy"),
       shield(`Policy from ${name} to ${bus.name}`, () => statements.map((one) => code(JSON.stringify(one)))),
     ),
   );
@@ -69,7 +104,7 @@ function senders(bus, health) {
   return h(
     "ul",
     "senders",
-    h("li", "", node({ name: tenant().account, icon: "account" }, "This account")),
+    !isInbox && h("li", "own", accountNode(tenant().account, "This account")),
     subscriptions,
     shown,
     rest > 0 && h("li", "", link(describe(bus.arn).url ?? "#/buses", count(rest, "more account"), "node more")),
@@ -108,7 +143,7 @@ function ruleBranch(rule, map, health, rates) {
     const isFailing = record?.state === "failing";
     const notes = [
       isFailing ? (record.failure?.code ?? "Failing") : place.kind,
-      place.account !== tenant().account && place.account,
+      other(place.account),
       ...amounts(records),
     ];
     return h(
@@ -116,13 +151,17 @@ function ruleBranch(rule, map, health, rates) {
       isFailing ? "broken" : rate ? "flowing" : "",
       place.account &&
         shield(`Policy from ${rule.name} to ${place.name}`, () => lazy(() => linkPolicy(rule, target.id))),
-      node(place, notes.filter(Boolean).join(" · "), record && verdict(record).tone),
+      node(place, dotted(...notes), record && verdict(record).tone),
     );
   });
   return h(
     "li",
     rate ? "flowing" : "",
-    node(describe(rule.arn), rule.isEnabled ? `${number(rate)} matches/s` : "Disabled", !rule.isEnabled && "off"),
+    node(
+      describe(rule.arn),
+      dotted(other(rule.createdBy) && "Subscription", rule.isEnabled ? perSecond(rate, "matches") : "Disabled"),
+      !rule.isEnabled && "off",
+    ),
     h("ul", "branches targets", targets),
   );
 }
@@ -144,7 +183,7 @@ function busTree(bus, map, health, rates) {
     "div",
     "tree",
     senders(bus, health),
-    node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : `${number(rate)} events/s`, "info"),
+    node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : perSecond(rate, "events"), "info"),
     h(
       "ul",
       "branches rules",
@@ -168,8 +207,8 @@ function subscriberBranch(status, health) {
   const isBroken = record?.state === "failing" && (status.wait?.cause ?? "target") === "target" && tone !== "bad";
   const faults = [
     isBroken ? (record.failure?.code ?? "Failing") : target.kind,
-    place.account !== tenant().account && place.account,
-    record && amounts([{ ...record, waiting: 0 }]),
+    other(place.account),
+    ...(record ? amounts([{ ...record, waiting: 0 }]) : []),
   ];
   const style = tone === "plain" ? "off" : (tone === "warn" || tone === "bad") && tone;
   const targetStyle = isBroken ? "bad" : Boolean(record && record.state !== "failing") && "warn";
@@ -177,11 +216,7 @@ function subscriberBranch(status, health) {
     "li",
     "",
     node(place, notes.filter(Boolean).join(" · "), style),
-    h(
-      "ul",
-      "branches targets",
-      h("li", isBroken ? "broken" : "", node(target, faults.flat().filter(Boolean).join(" · "), targetStyle)),
-    ),
+    h("ul", "branches targets", h("li", isBroken ? "broken" : "", node(target, dotted(...faults), targetStyle))),
   );
 }
 
@@ -196,9 +231,9 @@ function retainedTree({ arn, log, policy, subscribers, hasMore }, time, health, 
   const rate = log?.lastSequence === undefined ? undefined : rates.read(arn, log.lastSequence, time);
   const notes = [
     log?.keyProblem ? "Its key cannot be used" : log ? `${count(log.events, "event")} retained` : "Retained bus",
-    rate !== undefined && `${number(rate)} events/s`,
+    rate !== undefined && perSecond(rate, "events"),
   ];
-  const owner = h("ul", "senders", h("li", "", node({ name: place.account, icon: "account" }, "Owner of the bus")));
+  const owner = h("ul", "senders", h("li", "", accountNode(place.account, "Owner of the bus")));
   const page = place.url ?? "#/subscriptions";
   return h(
     "div",
@@ -256,4 +291,42 @@ export function drawMap(map, health, rates, retained) {
   const used = buses.map((bus) => bus.rules > 0).lastIndexOf(true) + 1;
   trees.splice(used, 0, ...logs.map((bus) => retainedTree(bus, map.time, health, rates)));
   return [h("div", "map", legend, trees), retained && omissions(retained)];
+}
+
+/**
+ * The way of one subscription, with the part that fails.
+ * @param {Fields} subscription From ListSubscriptions.
+ */
+export function drawWay(subscription) {
+  const [bus, [tone, label]] = [describe(subscription.bus), verdictOf(subscription)];
+  /** @type {HealthRecord[]} */
+  const own = subscription.records.filter((/** @type {HealthRecord} */ one) => one.kind !== "subscription");
+  const isOfTarget = (subscription.wait?.cause ?? "target") === "target";
+  const receivers = subscription.receivers.map((/** @type {string} */ arn) => {
+    const records = isOfTarget ? own.filter(({ target }) => target === arn) : [];
+    const record = worst({ records });
+    const isFailing = record?.state === "failing";
+    const note = dotted(describe(arn).kind, isFailing && (record.failure?.code ?? "Failing"), ...amounts(records));
+    return h("li", isFailing ? "broken" : "", node(describe(arn), note, record && verdict(record).tone));
+  });
+  const isAtReceiver = subscription.verdict === "failing" && isOfTarget && own.some(({ state }) => state === "failing");
+  const isStopped = tone === "bad" && !isAtReceiver;
+  const style = tone === "plain" ? "off" : isStopped && "bad";
+  const branch = h(
+    "li",
+    isStopped ? "broken" : "",
+    node({ name: subscription.name, icon: "rule" }, dotted("Subscription", style && label), style),
+    h("ul", "branches targets", receivers),
+  );
+  return h(
+    "div",
+    "map",
+    h(
+      "div",
+      "tree",
+      h("ul", "senders", h("li", "", accountNode(bus.account, "Owner of the bus"))),
+      node(bus, bus.kind, "info"),
+      h("ul", "branches rules", branch),
+    ),
+  );
 }

@@ -1,7 +1,7 @@
 import { call } from "../api/client.js";
 import { parseObject } from "../api/http.js";
-import { now, tenant } from "../api/session.js";
-import { maximumChart } from "../ui/chart.js";
+import { tenant } from "../api/session.js";
+import { activityCard, queueActivity } from "../ui/activity.js";
 import { code } from "../ui/code.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -9,15 +9,13 @@ import { bytes, duration, number, relative } from "../ui/format.js";
 import { field, input, queueCall, required } from "../ui/forms.js";
 import { about, aboutAll, healthPart, healthState } from "../ui/health.js";
 import { lazy, live } from "../ui/live.js";
-import { describe, here, href, resource } from "../ui/names.js";
+import { describe, href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
 import { pager, position } from "../ui/table.js";
 import { actions, badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
 import { summary } from "./events.js";
 import { policyCard } from "./policy.js";
 import { makeRuleButton } from "./rule-fields.js";
-
-const ranges = [1, 6, 24];
 
 /** @type {Column<Fields>[]} */
 export const sizeColumns = [
@@ -78,51 +76,6 @@ export async function queuesPage(view) {
     healthPart(view.signal, aboutAll("Queue")),
     list,
   ];
-}
-
-/**
- * The depth and the age of a queue.
- * @param {string} name
- * @param {View} view
- */
-export function queueCharts(name, { query, signal }) {
-  const hours = ranges.find((range) => String(range) === query.get("hours")) ?? 1;
-  /** @param {string} MetricName */
-  const metric = (MetricName) => ({
-    Namespace: "AWS/SQS",
-    MetricName,
-    Dimensions: [{ Name: "QueueName", Value: name }],
-  });
-  const chooser = () =>
-    h(
-      "div",
-      "segments",
-      ranges.map((range) =>
-        h("a", { href: here({ hours: String(range) }), "aria-current": range === hours && "true" }, `${range} h`),
-      ),
-    );
-  return live(
-    signal,
-    async () => {
-      const [
-        attributes,
-        {
-          queues: [size],
-        },
-      ] = await Promise.all([readAttributes(name), call("inspect", "ListQueueSizes", { prefix: name, limit: 1 })]);
-      const seconds = size?.oldest ? Math.max(0, now() - size.oldest) / 1000 : 0;
-      const [depth, age] = await Promise.all([
-        maximumChart(
-          metric("ApproximateNumberOfMessagesVisible"),
-          hours,
-          Number(attributes.ApproximateNumberOfMessages),
-        ),
-        maximumChart(metric("ApproximateAgeOfOldestMessage"), hours, seconds, duration),
-      ]);
-      return h("div", "columns", card("Depth", depth, chooser()), card("Oldest message", age, chooser()));
-    },
-    30,
-  );
 }
 
 /** @param {string} name */
@@ -200,7 +153,7 @@ export async function queuePage(view) {
     heading(name, QueueArn, controls, link("#/queues", "Queues")),
     healthPart(view.signal, aboutQueue(QueueArn)),
     stats,
-    queueCharts(name, view),
+    activityCard(queueActivity(name), view.signal),
     card(
       "Messages",
       lazy(() => messages(name, view)),

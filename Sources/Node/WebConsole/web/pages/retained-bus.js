@@ -1,9 +1,12 @@
 // The retained buses of the account, and the page of one.
+
 import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
 import { narrow, readHealth } from "../api/health.js";
 import { policyCall, readPolicy, readRetainedBuses, retainedCall } from "../api/retained.js";
 import { tenant } from "../api/session.js";
+import { account } from "../ui/accounts.js";
+import { activityCard, retainedBusActivity } from "../ui/activity.js";
 import { confirm, destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { numberInput } from "../ui/editing.js";
@@ -153,10 +156,10 @@ function stateCell(row, health) {
  */
 function subscribersCard(view, bus) {
   /** @param {Fields} row */
-  const revoke = ({ subscriber: Arn, account }) =>
+  const revoke = ({ subscriber: Arn, account: id }) =>
     destructive(
       "Revoke",
-      `The subscriber ${describe(Arn).name} of account ${account} gets no more events. This cannot be undone. The account can create another one for as long as it may subscribe.`,
+      `The subscriber ${describe(Arn).name} of account ${id} gets no more events. This cannot be undone. The account can create another one for as long as it may subscribe.`,
       retainedCall("RevokeResource", { Arn }),
       view.reload,
     );
@@ -170,7 +173,10 @@ function subscribersCard(view, bus) {
     /** @param {Fields} row */
     const holds = (row) => !retentionOf(log) && row.isHolding && row.lagMilliseconds > 86400000;
     const rows = table(/** @type {Fields[]} */ (page.subscribers), [
-      { title: "Subscriber", cell: (row) => [resource(row.subscriber), h("small", "muted line", row.account)] },
+      {
+        title: "Subscriber",
+        cell: (row) => [resource(row.subscriber), h("small", "muted line", account(row.account))],
+      },
       {
         title: "Delivers to",
         cell: (row) => [resource(row.target), h("small", "muted line", describe(row.target).kind)],
@@ -222,6 +228,7 @@ export async function retainedBusPage(view) {
     heading(bus.Name, subtitle, controls, link("#/buses", "Buses")),
     live(signal, async () => figures(await call("inspect", "GetRetainedBus", { bus: arn }, signal))),
     healthPart(signal, aboutBus(arn)),
+    activityCard(retainedBusActivity(bus.Name), signal),
     subscribersCard(view, arn),
     h("div", "columns uneven", publishCard(arn), eventsPart(arn, signal)),
     lazy(() => accessCards(arn, reload)),

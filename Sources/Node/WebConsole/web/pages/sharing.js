@@ -1,7 +1,9 @@
 // The accounts that may put events on a bus. Single statements are added and removed, so no other one can get lost.
+
 import { isRetained, policyCall } from "../api/retained.js";
 import { tenant } from "../api/session.js";
 import { EditedPolicy } from "../subscriptions/policies.js";
+import { account } from "../ui/accounts.js";
 import { formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { eventsCall, field, input, required } from "../ui/forms.js";
@@ -64,17 +66,17 @@ function editingCall(bus, edit) {
 function share(bus, done) {
   const { Name, Arn, Policy } = bus;
   const StatementId = newSid("shared-");
-  const account = input("account", "", { pattern: "\\d{12}", title: "12 digits", inputmode: "numeric", ...required });
-  formDialog(`Share ${Name}`, {
-    label: "Share bus",
+  const id = input("account", "", { pattern: "\\d{12}", title: "12 digits", inputmode: "numeric", ...required });
+  formDialog(`Allow a publisher on ${Name}`, {
+    label: "Allow",
     fields: [
-      field("Account ID", account, "Its users and rules can then put any event on this bus."),
+      field("Account ID", id, "Its users and rules can then put any event on this bus."),
       muted("This adds one statement to the policy. All others stay, and a Deny still holds."),
     ],
     request({ account: Principal }) {
       if (Principal === tenant().account) throw new Error("This is your own account, which needs no statement.");
       if (grants(Policy).some((one) => one.name === Principal && isWholeAccount(one) && !one.statement.Condition))
-        throw new Error(`The bus is already shared with ${Principal}.`);
+        throw new Error(`${Principal} may already publish here.`);
       const added = { Sid: StatementId, Effect: "Allow", Principal: { AWS: Principal }, Action: puts, Resource: Arn };
       if (isRetained(Arn)) return editingCall(bus, (statements) => [...statements, added]);
       return eventsCall("PutPermission", { EventBusName: Name, Action: "events:PutEvents", Principal, StatementId });
@@ -116,7 +118,10 @@ export function sharingCard(bus, done) {
   const denies = statementsOf(bus.Policy).some((one) => one.Effect === "Deny" && coversPuts(one));
   const unconditional = denies ? "Unless denied" : "Any event";
   const rows = table(grants(bus.Policy), [
-    { title: "Account", cell: (one) => [one.name, !isWholeAccount(one) && h("small", "muted clamp", one.principal)] },
+    {
+      title: "Account",
+      cell: (one) => [account(one.name), !isWholeAccount(one) && h("small", "muted clamp", one.principal)],
+    },
     {
       title: "May put",
       cell: ({ statement }) => (statement.Condition ? badge("info", "With conditions") : badge("good", unconditional)),
@@ -126,10 +131,8 @@ export function sharingCard(bus, done) {
   ]);
   const footer = ["They send to ", h("code", "", bus.Arn), denies && ". A Deny in the policy takes precedence."];
   return card(
-    isRetained(bus.Arn) ? "May publish" : "Shared with",
-    rows
-      ? [rows, h("footer", "muted", footer)]
-      : empty(isRetained(bus.Arn) ? "Only this account" : "Not shared", "No other account can put events here."),
-    button(isRetained(bus.Arn) ? "Allow a publisher" : "Share this bus with an account", () => share(bus, done)),
+    "May publish",
+    rows ? [rows, h("footer", "muted", footer)] : empty("Only this account", "No other account can put events here."),
+    button("Allow a publisher", () => share(bus, done)),
   );
 }

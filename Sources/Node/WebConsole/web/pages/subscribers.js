@@ -5,12 +5,13 @@ import { readHealth } from "../api/health.js";
 import { isRetained } from "../api/retained.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { membersOf, setAllowed } from "../subscriptions/grants.js";
+import { account } from "../ui/accounts.js";
 import { h } from "../ui/dom.js";
-import { count, date, number, sentence } from "../ui/format.js";
+import { count, date, number, relative, sentence } from "../ui/format.js";
 import { field, input, required } from "../ui/forms.js";
 import { healthState, severity } from "../ui/health.js";
 import { lazy } from "../ui/live.js";
-import { resource } from "../ui/names.js";
+import { describe, resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
 import { badge, button, card, empty, muted } from "../ui/widgets.js";
 import { statementsOf } from "./policy.js";
@@ -19,7 +20,7 @@ import { statementsOf } from "./policy.js";
 const tones = { active: "good", void: "bad", withdrawn: "bad", guardrail: "bad" };
 
 /** @type {Record<string, string>} */
-const whenFull = { dropOldest: "Drops the oldest", refuseNew: "Refuses new events" };
+export const whenFull = { dropOldest: "Drops the oldest", refuseNew: "Refuses new events" };
 
 /** @param {Fields} period In which events were discarded. */
 const missingEvents = (period) => [
@@ -32,7 +33,7 @@ const missingEvents = (period) => [
  * @param {Fields} target As the inspection API describes it.
  * @param {Health} [health]
  */
-export const targetState = ({ state, reason, missing = [] }, health = { records: [] }) => [
+const targetState = ({ state, reason, missing = [] }, health = { records: [] }) => [
   healthState(health, badge(tones[state] ?? "plain", sentence(state))),
   h("small", "muted clamp", reason ?? health.records.find((one) => one.state === "failing")?.failure?.message),
   missing.flatMap(missingEvents),
@@ -40,11 +41,18 @@ export const targetState = ({ state, reason, missing = [] }, health = { records:
 
 /** @type {Column<Fields>[]} */
 const columns = [
-  { title: "Account", cell: (row) => row.account },
-  { title: "Rule", cell: (row) => [resource(row.rule), h("small", "muted clamp", row.target)] },
+  { title: "Account", cell: (row) => account(row.account) },
+  {
+    title: "Rule",
+    cell: (row) => [
+      resource(row.rule),
+      h("small", { class: "muted line", title: row.target }, row.target && `To ${describe(row.target).name}`),
+    ],
+  },
   { title: "State", cell: (row) => targetState(row, row.health) },
   { title: "When full", cell: (row) => whenFull[row.whenFull] ?? muted("–") },
   { title: "Waiting", isNumber: true, cell: (row) => number(row.waiting) },
+  { title: "Last match", isNumber: true, cell: (row) => muted(relative(row.lastMatch)) },
 ];
 
 /** @param {string} bus */
@@ -115,7 +123,7 @@ export function allowedCard({ Name, Arn, Policy }, done) {
       done,
     });
   const rows = table(statementsOf(Policy).flatMap(membersOf), [
-    { title: "Account or organization", cell: (member) => member },
+    { title: "Account or organization", cell: account },
     { title: "", cell: (member) => button("Disallow", () => disallow(member), "caution") },
   ]);
   return card(

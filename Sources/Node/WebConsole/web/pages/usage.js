@@ -108,9 +108,8 @@ export async function usagePage(view) {
       ),
     );
     const plot = chart(
-      days.map((day) => day[shown.key]),
-      (index) => days[index].day.slice(5),
-      shown.format,
+      [{ values: days.map((day) => day[shown.key]) }],
+      { time: (index) => days[index].day.slice(5), format: shown.format },
       `${shown.title} per day: ${shown.format(total(shown.key))} in ${usage.month}`,
     );
     const everyone = account && link(choosing(view, { account: undefined }), "All accounts", "button");

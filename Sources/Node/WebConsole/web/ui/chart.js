@@ -1,60 +1,95 @@
 // Charts of values over time.
-import { call } from "../api/client.js";
-import { now } from "../api/session.js";
-import { h, svg } from "./dom.js";
-import { clock, number } from "./format.js";
+import { fill, h, svg } from "./dom.js";
 
-const steps = 60;
+/** @typedef {{ name?: string, tone?: Tone, values: number[] }} Line */
 
 /**
- * @param {{ Namespace: string, MetricName: string, Dimensions?: Fields[] }} metric
- * @param {number} hours
- * @param {number} present The value now; the metric itself is measured only once a minute.
- * @param {(value: number) => string} [format]
+ * @typedef {object} Axes
+ * @property {(step: number) => string} time
+ * @property {(value: number) => string} format
+ * @property {(peak: number) => number} [top] Where the vertical axis ends.
+ * @property {{ step: number, text: string }[]} [marks] The labels of the time axis. A step can be a fraction.
+ * @property {boolean} [isOpen] Whether the last step is not over.
  */
-export async function maximumChart(metric, hours, present, format = number) {
-  const Period = (hours * 3600) / steps;
-  const StartTime = (Math.floor(now() / 1000 / Period) - steps + 1) * Period;
-  const range = { StartTime, EndTime: StartTime + steps * Period, Period, Statistics: ["Maximum"] };
-  const { Datapoints = [] } = await call("monitoring", "GetMetricStatistics", { ...metric, ...range });
-  const values = [...Array(steps).fill(0), present];
-  for (const point of Datapoints) values[Math.floor((point.Timestamp - StartTime) / Period)] = point.Maximum;
-  return chart(
-    values,
-    (step) => (step < steps ? clock((StartTime + step * Period) * 1000).slice(0, 5) : "now"),
-    format,
-    `Now ${format(present)}`,
+
+/**
+ * The next number above, whose half is round too.
+ * @param {number} peak
+ */
+export function roundTop(peak) {
+  const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, peak / 2)));
+  return (Math.floor(peak / unit) + 1) * unit;
+}
+
+/**
+ * Few values each have their label, so that none is repeated or misplaced.
+ * @param {number} length
+ * @param {Axes["time"]} time
+ */
+function evenMarks(length, time) {
+  const steps =
+    length <= 8 ? [...Array(length).keys()] : [0, 1, 2, 3, 4].map((part) => Math.round((part * (length - 1)) / 4));
+  return steps.map((step) => ({ step, text: time(step) }));
+}
+
+/**
+ * @param {Line} line
+ * @param {number} top
+ * @param {boolean} [isOpen]
+ */
+function plot({ tone = "info", values }, top, isOpen) {
+  // A single value is a level line.
+  const points = (values.length > 1 ? values : [values[0], values[0]]).map(
+    (value, step) => `${step},${100 - (100 * value) / top}`,
+  );
+  return svg(
+    "g",
+    // A line at zero must not look like a failure, nor hide another.
+    { class: values.some(Boolean) ? tone : "plain flat" },
+    svg("polygon", { points: `0,100 ${points.join(" ")} ${points.length - 1},100` }),
+    svg("polyline", { points: (isOpen ? points.slice(0, -1) : points).join(" ") }),
+    isOpen && svg("polyline", { class: "open", points: points.slice(-2).join(" ") }),
   );
 }
 
 /**
- * @param {number[]} values
- * @param {(step: number) => string} time
- * @param {(value: number) => string} format
+ * @param {Line[]} lines All have the same number of values. If they have names, a legend shows the values under the pointer.
+ * @param {Axes} axes
  * @param {string} summary Begins the description for screen readers.
  */
-export function chart(values, time, format, summary) {
-  // A single value is a level line.
-  const last = Math.max(1, values.length - 1);
-  const peak = Math.max(...values);
-  const unit = 2 * 10 ** Math.floor(Math.log10(Math.max(1, peak / 2)));
-  const top = (Math.floor(peak / unit) + 1) * unit;
-  const line = (values.length > 1 ? values : [values[0], values[0]])
-    .map((value, step) => `${step},${100 - (100 * value) / top}`)
-    .join(" ");
-  const label = `${summary}, at most ${format(peak)}`;
-  // Few values each have their label, so that none is repeated or misplaced.
-  const marks = values.length <= 8 ? [...values.keys()] : [0, 1, 2, 3, 4].map((part) => Math.round((part * last) / 4));
-  const hints = values.map((value, step) =>
+export function chart(lines, { time, format, top: topOf = roundTop, marks, isOpen }, summary) {
+  const { length } = lines[0].values;
+  const last = Math.max(1, length - 1);
+  const peaks = lines.map(({ values }) => Math.max(...values));
+  const top = topOf(Math.max(...peaks));
+  const label = [summary, ...lines.map(({ name = "" }, index) => `${name} at most ${format(peaks[index])}`.trim())];
+  const legend = h("div", "names");
+  /** @param {number} [step] */
+  const point = (step) =>
+    fill(
+      legend,
+      lines.map(({ name, tone = "info", values }) =>
+        h("span", tone, name, step !== undefined && h("strong", "", format(values[step]))),
+      ),
+      step !== undefined && h("time", "", time(step)),
+    );
+  point();
+  const hints = lines[0].values.map((_, step) =>
     svg(
       "rect",
-      { x: values.length > 1 ? step - 0.5 : 0, width: 1, height: 100 },
-      svg("title", {}, `${time(step)}: ${format(value)}`),
+      { x: length > 1 ? step - 0.5 : 0, width: 1, height: 100, onpointerenter: () => point(step) },
+      svg("title", {}, `${time(step)}: ${lines.map(({ values }) => format(values[step])).join(", ")}`),
     ),
   );
+  const times = (marks ?? evenMarks(length, time)).map(({ step, text }) => {
+    const mark = h("span", "", text);
+    mark.style.left = `${(100 * step) / last}%`;
+    return mark;
+  });
+  const picture = { viewBox: `0 0 ${last} 100`, preserveAspectRatio: "none", role: "img" };
   return h(
     "div",
-    "chart",
+    { class: "chart", onmouseleave: () => point() },
     h(
       "div",
       "y",
@@ -62,16 +97,12 @@ export function chart(values, time, format, summary) {
     ),
     svg(
       "svg",
-      { viewBox: `0 0 ${last} 100`, preserveAspectRatio: "none", role: "img", "aria-label": label },
+      { ...picture, "aria-label": label.join(", ") },
       svg("path", { d: `M0 0H${last}M0 50H${last}M0 100H${last}` }),
-      svg("polygon", { points: `0,100 ${line} ${last},100` }),
-      svg("polyline", { points: line }),
+      lines.map((line) => plot(line, top, isOpen)),
       hints,
     ),
-    h(
-      "div",
-      "x",
-      marks.map((step) => h("span", "", time(step))),
-    ),
+    h("div", "x", times),
+    lines[0].name && legend,
   );
 }

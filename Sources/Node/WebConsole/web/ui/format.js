@@ -3,10 +3,14 @@ import { now } from "../api/session.js";
 import { h } from "./dom.js";
 
 const numbers = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
+const shortNumbers = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 const dates = new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle: "short", hourCycle: "h23" });
 
 /** @param {number} [value] */
 export const number = (value) => (value === undefined ? "–" : numbers.format(value));
+
+/** @param {number} value */
+export const shortNumber = (value) => shortNumbers.format(value);
 
 /**
  * @param {number} value

@@ -84,8 +84,8 @@ export function ruleOf(arn) {
   return { name, bus, busArn: `${arn.split(":").slice(0, 5).join(":")}:event-bus/${bus}` };
 }
 
-/** @param {string} rule The ARN of a rule on another account's bus. */
-export const subscriptionUrl = (rule) => href(["subscriptions", rule]);
+/** @param {string} arn Of a rule on another account's bus, or of a subscriber. */
+export const subscriptionUrl = (arn) => describe(arn).url ?? href(["subscriptions", arn]);
 
 /**
  * The page with the letters of a queue. Nothing for a queue of another account or region.

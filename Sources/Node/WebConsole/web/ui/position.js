@@ -1,11 +1,8 @@
 // Positions in a retained bus: how to choose one, and the state and lag of a subscriber.
 import { now } from "../api/session.js";
-import { h } from "./dom.js";
 import { count, duration } from "./format.js";
 import { field, select, variants } from "./forms.js";
-import { healthState } from "./health.js";
 import { timeInput } from "./period.js";
-import { badge } from "./widgets.js";
 
 /** @typedef {"latest" | "start" | number} Point A time is in seconds. */
 
@@ -59,27 +56,3 @@ export function lagText(status) {
   if (lagEvents === 0) return "No lag";
   return `${count(lagEvents, "event")}${lagMilliseconds === undefined ? "" : ` and ${lagTime(status)}`} behind`;
 }
-
-/**
- * @param {Fields} status
- * @returns {Health}
- */
-export const healthOf = ({ health }) => ({ records: health ? [health] : [] });
-
-/**
- * The state of an own subscriber in a list. The lag stands for the record's `waiting`, which includes it.
- * @param {Fields} status
- */
-export const subscriberState = (status) => [
-  healthState(
-    { records: healthOf(status).records.map((one) => ({ ...one, waiting: 0, failure: undefined })) },
-    badge(...stateOf(status)),
-  ),
-  status.gaps.length > 0 && badge("warn", count(status.gaps.length, "gap")),
-  h("small", "muted clamp", lagText(status)),
-  h(
-    "small",
-    "muted clamp",
-    status.wait?.message ?? (status.health?.state === "failing" && status.health.failure?.message),
-  ),
-];
