@@ -12,6 +12,7 @@ import session_tools as tools
 import soak_checks as checks
 import soak_faults as faults
 import soak_flows as flows
+import soak_retained as retained
 from harness import check, equal, fails, receive
 from root_key_scene import new_key
 from soak_load import FAILURES
@@ -55,6 +56,12 @@ def only_fault(operator, _):
 def move(operator, step):
     account = ACCOUNTS[step.variant]
     operator.move(account, other(operator.world.hosts[account]))
+
+
+@action("subscriber")
+def pause_subscribers(operator, step):
+    operator.disturb()
+    retained.pause(operator.load, SECONDS_OF_TRAFFIC, rewinds=step.variant == "rewind")
 
 
 @action("add-twice")

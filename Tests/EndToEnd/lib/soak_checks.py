@@ -30,10 +30,13 @@ class Event:
     is_excused: bool = False
     # The queue messages that it came in. One whose deletion was lost comes again.
     messages: set = field(default_factory=set)
+    # How many messages it must have, and may have in an exact flow. A rewind raises both.
+    fewest: int = 1
+    most: int = 1
 
     @property
     def is_owed(self):
-        return self.acknowledged is not None and self.rank is None and not self.is_excused
+        return self.acknowledged is not None and len(self.messages) < self.fewest and not self.is_excused
 
 
 class Ledger:
@@ -67,6 +70,19 @@ class Ledger:
                 event.is_dead = True
             else:
                 self._wrong.append(f"{place} got event {found[2]} of {flow.name}")
+
+    def rewind(self, flow):
+        """The subscriber of a flow is paused, and will get all events again."""
+        with self._lock:
+            for event in self._events[flow.name]:
+                event.fewest, event.most = len(event.messages) + 1, event.most + 1
+
+    def doubt(self, body):
+        """A consumer could not delete a message. If a failover has lost it, its subscriber makes a new one."""
+        found = MARK.search(body)
+        with self._lock:
+            if found and found[1] in self._flows and self._flows[found[1]].has_log:
+                self._events[found[1]][int(found[2])].most += 1
 
     def was_letter(self, body):
         found = MARK.search(body)
@@ -118,7 +134,7 @@ class Ledger:
             if flow.is_ordered and any(own != sorted(own) for own in ranks):
                 found.append(f"{flow.name}: messages arrived out of order")
             for number, event in enumerate(events if flow.is_exact else []):
-                if not event.is_excused and (len(event.messages) > 1 or event.is_dead):
+                if not event.is_excused and (len(event.messages) > event.most or event.is_dead):
                     found.append(f"{flow.name}: event {number} is " + ("a dead letter" if event.is_dead else f"in {sorted(event.messages)}"))
         return found
 

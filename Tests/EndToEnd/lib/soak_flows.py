@@ -87,6 +87,8 @@ class Flow:
     hub = None
     # Whether its events wait outside of all cells on their way.
     has_broker = False
+    # Whether a subscriber reads its events from a retained bus.
+    has_log = False
     seconds_between = 3
 
     def __init__(self, world, origin, destination=None):
@@ -97,9 +99,10 @@ class Flow:
     def client(self, service):
         return self.world.client(self.origin, service)
 
-    def command(self, *arguments):
-        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.world.keys[self.origin]))
-        result = self.world.entrance(self.origin).attempt(*arguments, "--endpoint", API, "--region", REGION, "--json", **key)
+    def command(self, *arguments, account=None):
+        account = account or self.origin
+        key = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.world.keys[account]))
+        result = self.world.entrance(account).attempt(*arguments, "--endpoint", API, "--region", REGION, "--json", **key)
         return json.loads(succeeded(result))
 
     def entry(self, text, bus="default"):

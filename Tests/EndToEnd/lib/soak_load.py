@@ -135,6 +135,12 @@ class Load:
                 self.ledger.receive((account, queue), message["Body"], (message["MessageId"], message["Attributes"]["SentTimestamp"]))
             if messages:
                 entries = [{"Id": str(n), "ReceiptHandle": message["ReceiptHandle"]} for n, message in enumerate(messages)]
-                sqs.delete_message_batch(QueueUrl=url, Entries=entries)
+                undeleted = messages
+                try:
+                    failed = sqs.delete_message_batch(QueueUrl=url, Entries=entries).get("Failed", [])
+                    undeleted = [messages[int(entry["Id"])] for entry in failed]
+                finally:
+                    for message in undeleted:
+                        self.ledger.doubt(message["Body"])
             if len(messages) < 10:
                 return

@@ -11,6 +11,7 @@ import namespaces
 import soak_actions
 import soak_flows
 import soak_plan
+import soak_retained
 from harness import check
 from soak_audit import Audit
 from soak_checks import MEGABYTE
@@ -27,6 +28,7 @@ def take_steps(options, operator, done):
     world, load, audit = operator.world, operator.load, operator.audit
     member = soak_plan.MEMBERS[0]
     load.add(soak_flows.all_flows(world))
+    soak_retained.add_flows(world, load)
     audit.settle(member)
     began = time.monotonic()
     seconds = 60 * options.minutes if options.minutes else float("inf")
@@ -38,6 +40,7 @@ def take_steps(options, operator, done):
         print(f"{time.strftime('%T')} step {len(done)}: {step}")
         soak_actions.perform(operator, step)
         audit.settle(step.member)
+        soak_retained.add_flows(world, load)
     end = time.monotonic() + calm
     while time.monotonic() < end:
         time.sleep(20)

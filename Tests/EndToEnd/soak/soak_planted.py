@@ -7,7 +7,7 @@ from collections import namedtuple
 import soak_checks as checks
 import soak_plan as plan
 
-Flow = namedtuple("Flow", "name origin destination sink is_ordered is_exact hub devices has_broker", defaults=["inbox", False, False, None, 1, False])
+Flow = namedtuple("Flow", "name origin destination sink is_ordered is_exact hub devices has_broker has_log", defaults=["inbox", False, False, None, 1, False, False])
 OUT, IN, ELSEWHERE, FIFO = Flow("out", "a", "b"), Flow("in", "b", "a"), Flow("elsewhere", "b", "c"), Flow("fifo", "a", "a", "inbox", True)
 EXACT = Flow("exact", "a", "c", is_ordered=True, is_exact=True, hub="b", devices=2)
 
@@ -68,6 +68,20 @@ class LedgerTests(unittest.TestCase):
         self.assertEqual(self.ledger.wrong(), [])
         self.ledger.receive(("c", "inbox"), texts[0])
         self.assertEqual(self.ledger.wrong(), ["exact: messages arrived out of order"])
+
+    def test_a_rewind_owes_each_event_exactly_once_more(self):
+        flow = Flow("log", "a", "c", is_exact=True, has_log=True)
+        text = self.send(flow)
+        self.ledger.receive(("c", "inbox"), text, "m1")
+        self.ledger.rewind(flow)
+        self.ledger.receive(("c", "inbox"), text, "m1")
+        self.assertEqual(len(self.ledger.missing(5)), 1)
+        self.ledger.receive(("c", "inbox"), text, "m2")
+        self.assertEqual(self.ledger.missing(5) + self.ledger.wrong(), [])
+        self.ledger.receive(("c", "inbox"), text, "m3")
+        self.assertEqual(len(self.ledger.wrong()), 1)
+        self.ledger.doubt(text)
+        self.assertEqual(self.ledger.wrong(), [])
 
     def test_only_a_restore_excuses_a_second_message_or_a_dead_letter(self):
         first, second = self.send(EXACT), self.send(EXACT)

@@ -18,6 +18,13 @@ def test_a_few_actions_with_faults_lose_nothing(workspace):
 
 @pytest.mark.long
 @pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(1_800)
+def test_subscribers_that_pause_rewind_and_move_get_exactly_their_events(workspace):
+    workspace.script("soak.py", "--steps=4", "--seed=1", "--actions=subscriber,move")
+
+
+@pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(3_600)
 @pytest.mark.parametrize("store", ["minio", "seaweedfs"])
 def test_a_destroyed_cell_comes_back_elsewhere(workspace, store):
