@@ -313,6 +313,7 @@ let testTargets: [Target] = [
     tests(.drivers, "EncryptionTests", ["Compression", "Encryption", "MemoryPorts", "TLS"]),
     tests(.cores, "EventModelTests", ["EventModel"]),
     tests(.cores, "EventPatternTests", ["EventPattern", "TestSupport"]),
+    tests(.cores, "EventShapesTests", ["EventShapes"]),
     tests(.cores, "EventTransformTests", ["EventTransform"]),
     tests(.services, "ExplainTests", ["Explain", "Functions", "RouterTestSupport"]),
     tests(.services, "FunctionsTests", ["Explain", "Functions", "RouterTestSupport"]),

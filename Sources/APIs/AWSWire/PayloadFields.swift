@@ -25,6 +25,7 @@ final class PayloadFields: Sendable {
         "SendMessage": ["MessageBody", "MessageAttributes.*.StringValue"],
         "SendMessageBatch": ["Entries.MessageBody", "Entries.MessageAttributes.*.StringValue"],
         "TestEventPattern": ["Event"],
+        "TestEvents": ["events"],
         "TestPattern": ["events"],
         "TestTransformer": ["event", "target.Input"],
         "UpdateFunctionCode": ["ZipFile"],

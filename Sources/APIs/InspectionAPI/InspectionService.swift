@@ -28,6 +28,7 @@ package final class InspectionService: APIService {
     let archives: ArchiveCatalog
     let functions: FunctionCatalog
     let retained: RetainedScope
+    let catalogCalls: CatalogCalls
     let zones: any TimeZones
     /// The name that the operator has given an account of this cell.
     let accountName: (AccountID) -> String?
@@ -48,6 +49,7 @@ package final class InspectionService: APIService {
         self.front = front
         self.functions = functions
         self.retained = retained
+        catalogCalls = CatalogOperations.calls(router, retained)
         (self.router, self.explainer, self.archives, self.zones) = (router, explainer, archives, zones)
         router.calls.register(AccountNames.method) { [weak self] call, respond in
             guard let self else { return respond(.unavailable("The node is stopping.")) }
@@ -62,7 +64,7 @@ package final class InspectionService: APIService {
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
             subscriptionOperations, subscriptionLetterOperations, [pastEventsOperation],
             RetainedBusViews(service: self).all, SubscriberViews(service: self).all,
-            [RetainedTail(service: self).operation],
+            [RetainedTail(service: self).operation], CatalogOperations(service: self).all,
             SubscriptionViews(service: self).all, [AccountNames(service: self).operation],
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)

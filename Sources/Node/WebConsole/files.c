@@ -25,6 +25,9 @@ static const busbar_console_file files[] = {
     BEGIN("api/metrics.js")
 #embed "web/api/metrics.js"
     END
+    BEGIN("api/offers.js")
+#embed "web/api/offers.js"
+    END
     BEGIN("api/rest.js")
 #embed "web/api/rest.js"
     END
@@ -91,6 +94,9 @@ static const busbar_console_file files[] = {
     BEGIN("pages/events.js")
 #embed "web/pages/events.js"
     END
+    BEGIN("pages/filter-builder.js")
+#embed "web/pages/filter-builder.js"
+    END
     BEGIN("pages/function-log.js")
 #embed "web/pages/function-log.js"
     END
@@ -114,6 +120,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("pages/notices.js")
 #embed "web/pages/notices.js"
+    END
+    BEGIN("pages/offers.js")
+#embed "web/pages/offers.js"
     END
     BEGIN("pages/operator.js")
 #embed "web/pages/operator.js"
@@ -259,11 +268,11 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/subscriber.js")
 #embed "web/subscriptions/subscriber.js"
     END
-    BEGIN("ui/activity.js")
-#embed "web/ui/activity.js"
-    END
     BEGIN("ui/accounts.js")
 #embed "web/ui/accounts.js"
+    END
+    BEGIN("ui/activity.js")
+#embed "web/ui/activity.js"
     END
     BEGIN("ui/advice.js")
 #embed "web/ui/advice.js"

@@ -9,12 +9,15 @@ import StackResources
 struct BusCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "bus",
-        abstract: "Create and inspect retained buses, and publish to them.",
+        abstract: "Create retained buses and publish to them, and see what any bus offers.",
         discussion: """
             A retained bus keeps its events, so that subscribers can start in the past, pause and rewind: see \
             `busbar subscription`. These commands use a tenant's access key, found as the aws command finds it.
             """,
-        subcommands: [Create.self, List.self, Show.self, BusPublishCommand.self]
+        subcommands: [
+            Create.self, List.self, Show.self, BusPublishCommand.self, BusCatalogCommand.self, BusSchemaCommand.self,
+            BusCheckCommand.self,
+        ]
     )
 
     /// How long a bus keeps its events.

@@ -92,7 +92,7 @@ enum NamedBus {
     }
 
     /// Nil if the caller may not know.
-    private static func exists(_ bus: BusAddress, _ calls: SubscriptionCalls) throws(CallFailure) -> Bool? {
+    static func exists(_ bus: BusAddress, _ calls: SubscriptionCalls) throws(CallFailure) -> Bool? {
         do { return try calls.read(.events, "DescribeEventBus", ["Name": .string(bus.name)]) != nil } catch {
             guard error.isUnavailable else { throw error }
             return nil

@@ -11,6 +11,7 @@ import { functionPage, functionsPage } from "./pages/functions.js";
 import { healthPage } from "./pages/health.js";
 import { historyPage } from "./pages/history.js";
 import { mqttDestinationPage, mqttDestinationsPage } from "./pages/mqtt-destinations.js";
+import { offerPage, offersPage } from "./pages/offers.js";
 import { certificatesPage, doctorPage, edgesPage, tenantsPage } from "./pages/operator.js";
 import { overviewPage } from "./pages/overview.js";
 import { pipePage } from "./pages/pipes.js";
@@ -56,6 +57,7 @@ export const sections = {
         "retained-buses/*/*": retainedBusPage,
       },
     },
+    { title: "Catalog", icon: "log", pages: { catalog: offersPage, "catalog/*": offerPage } },
     {
       title: "Subscriptions",
       icon: "rule",

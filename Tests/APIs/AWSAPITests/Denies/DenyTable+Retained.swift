@@ -27,6 +27,13 @@ extension DenyTable {
             retainedViews("GetRetainedBus", busByName, "'bus':'@'", "@ events:DescribeEventBus"),
             retainedViews("ListBusSubscribers", busByName, "'bus':'@'", "@ events:ListSubscribers"),
             retainedViews("TailRetainedBus", busByName, "'bus':'@'", "busbar:TailEvents"),
+            retainedViews("ListCatalog", .init(arn: "*"), "", "@"),
+            [bus.arn, scene.arn("events", "event-bus/b")].flatMap { arn in
+                let sample = PipeScene.quoted("{'source':'s','detail-type':'t','detail':{}}")
+                let resource = DenyRow.Resource(arn: arn, isTagged: true)
+                return retainedViews("DescribeCatalog", resource, "'bus':'@'", "@ busbar:TailEvents")
+                    + retainedViews("TestEvents", resource, "'bus':'@','events':[\(sample)]", "@")
+            },
             retainedViews("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
             retainedViews("RetrySubscriber", byName, "'subscriber':'@'", "@"),
             retainedViews("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),

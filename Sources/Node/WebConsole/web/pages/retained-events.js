@@ -22,7 +22,7 @@ function parse(text) {
 }
 
 /** @param {string} text */
-function eventRow(text) {
+export function eventRow(text) {
   const { system, envelope, isEnvelope } = parse(text);
   const time = system["aws:IngestionTime"] ?? envelope.time;
   const line = () => summary(memberOf(text.slice(0, 8000), "Data"), envelope);

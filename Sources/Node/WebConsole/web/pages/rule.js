@@ -43,7 +43,9 @@ function ruleForm({ params: [bus, name], query, reload }, rule, test) {
       EventBusName: bus,
       RoleArn: rule.RoleArn,
       Description: Description || undefined,
-      EventPattern: compact(pattern) || undefined,
+      // Another spelling of the same pattern would stop the rule's subscriber.
+      EventPattern:
+        compact(pattern) === compact(rule.EventPattern ?? "") ? rule.EventPattern : compact(pattern) || undefined,
       ScheduleExpression: schedule || undefined,
     };
   }

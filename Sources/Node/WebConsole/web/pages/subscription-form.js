@@ -1,7 +1,7 @@
 // The form of a subscription, to a bus of either kind.
 import { call } from "../api/client.js";
 import { isRetained } from "../api/retained.js";
-import { tenant } from "../api/session.js";
+import { now, tenant } from "../api/session.js";
 import { read } from "../subscriptions/calls.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { letterQueueOf, partsOf, readLocal, readRule } from "../subscriptions/parts.js";
@@ -10,12 +10,13 @@ import { putSubscriber, subscriberParts } from "../subscriptions/subscriber.js";
 import { secretDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { patternField } from "../ui/editing.js";
-import { checkbox, field, input, pair, required, select, variants } from "../ui/forms.js";
+import { checkbox, field, input, pair, required, select, valuesOf, variants } from "../ui/forms.js";
 import { compact, parseField } from "../ui/json.js";
 import { describe } from "../ui/names.js";
 import { pointFields, pointOf } from "../ui/position.js";
 import { muted, notice } from "../ui/widgets.js";
 import { newSigningSecret as newSecret } from "./connection-form.js";
+import { busMenu, filterBuilder, matchPreview } from "./filter-builder.js";
 import { copyable } from "./source-forms.js";
 
 /** @typedef {import("../subscriptions/parts.js").Parts} Parts */
@@ -77,7 +78,12 @@ function fixedReceiver({ queue, function: name, url, connection }) {
  * @param {HTMLInputElement} bus
  */
 function startFields(bus) {
-  const start = pointFields("Start", { latest: "Now", time: "At a time", start: "At the beginning" });
+  const start = pointFields("Start", {
+    latest: "Now",
+    week: "A week ago",
+    time: "At a time",
+    start: "At the beginning",
+  });
   const part = h("fieldset", "stack", pair(start), checkbox("ordered", "Keep the order of each group"));
   const show = () => {
     part.hidden = part.disabled = !isRetained(bus.value);
@@ -86,6 +92,9 @@ function startFields(bus) {
   show();
   return part;
 }
+
+/** @param {Values} values */
+const startOf = (values) => (values.point === "week" ? Math.floor(now() / 1000) - 7 * 86400 : pointOf(values));
 
 /**
  * @param {Partial<Values>} present Without a name for a new subscription. That to a retained bus has its `subscriber`.
@@ -97,13 +106,22 @@ export function editSubscription(present, done) {
   const arn = shaped("arn:[a-z\\-]+:events:[a-z\\d\\-]+:\\d{12}:event-bus(v2)?/[\\w.\\-\\/]+", "The ARN of a bus");
   const bus = input("bus", present.bus, { ...arn, ...fixed });
   const hint = "On a retained bus, it cannot have wildcards. Leave it empty there to get every event.";
+  const patternPart = patternField("Pattern", "pattern", present.pattern ?? '{"source": ["shop"]}', hint);
+  const pattern = /** @type {HTMLTextAreaElement} */ (patternPart.querySelector("textarea"));
+  const startTime = () => {
+    const start = startOf(valuesOf(/** @type {HTMLFormElement} */ (bus.form)));
+    return typeof start === "number" ? start : undefined;
+  };
   changesDialog(present.name ? `Subscription ${present.name}` : "New subscription", {
     label: "Save subscription",
     fields: [
       field("Name", input("name", present.name, { ...name, ...fixed }), "The owner of the bus sees this name."),
+      !present.name && busMenu(bus),
       field("ARN of the owner's bus", bus),
       !present.name && startFields(bus),
-      patternField("Pattern", "pattern", present.pattern ?? '{"source": ["shop"]}', hint),
+      filterBuilder(bus, pattern),
+      patternPart,
+      matchPreview(bus, pattern, startTime),
       present.subscriber && muted("A changed pattern applies from the present position on."),
       present.subscriber ? fixedReceiver(present) : receiverFields(present),
       field(
@@ -119,7 +137,7 @@ export function editSubscription(present, done) {
       const receiver = { queue, function: target, ...webhookReceiver({ url, connection }) };
       const wanted = { pattern: compact(values.pattern), receiver, letters };
       if (isRetained(bus)) {
-        const source = { bus, start: pointOf(values), isOrdered: Boolean(values.ordered) };
+        const source = { bus, start: startOf(values), isOrdered: Boolean(values.ordered) };
         return putSubscriber(changes, subscriberParts(name), { ...wanted, ...source }, present.subscriber);
       }
       if (describe(bus).account === tenant().account)
