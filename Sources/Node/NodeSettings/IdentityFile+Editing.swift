@@ -56,30 +56,17 @@ extension IdentityFile {
 
     /// Sets quotas of an account, or removes those that are nil.
     package mutating func setQuotas(_ changes: [QuotaChange], of account: AccountID) throws {
-        let index = try index(of: account)
-        var quotas = accounts[index].quotas ?? [:]
-        for change in changes {
-            if let fault = change.fault { throw Failure(description: fault) }
-            quotas[change.name] = change.value
-        }
-        accounts[index].quotas = quotas.isEmpty ? nil : quotas
+        try accounts[index(of: account)].setQuotas(changes)
     }
 
     /// Creates a principal, or replaces everything of an existing one except its keys.
-    package mutating func put(_ principal: Principal, in account: AccountID) throws {
-        try Self.check(principal, mode: .new)
+    package mutating func put(_ principal: Principal, in account: AccountID, mode: PolicyDocument.Mode = .new) throws {
+        try Self.check(principal, mode: mode)
         let index = try index(of: account)
         if let place = accounts[index].principals.firstIndex(where: {
             $0.kind == principal.kind && $0.name.lowercased() == principal.name.lowercased()
         }) {
-            let present = accounts[index].principals[place]
-            guard present.name == principal.name, present.path == principal.path else {
-                throw Failure(
-                    description:
-                        "there is a \(present.kind) \(present.path)\(present.name) already; names are unique in an "
-                        + "account whatever their case and path: remove it first"
-                )
-            }
+            try accounts[index].principals[place].requireSameSpelling(as: principal)
             let keys = accounts[index].principals[place].keys
             accounts[index].principals[place] = principal
             accounts[index].principals[place].keys = keys
@@ -137,14 +124,19 @@ extension IdentityFile {
     package mutating func createKey(for subject: Subject, sealing: SealingKey, secret: String? = nil) throws -> (
         id: String, secret: String
     ) {
-        let now: String = CivilTime(Timestamp.system).iso8601
-        let made = try Self.makeKey(of: subject.account, sealing: sealing, now: now, secret: secret)
+        try check(sealing)
+        let made = try Self.makeKey(of: subject.account, sealing: sealing, secret: secret)
         try add(made.key, to: subject)
-        // Do not write a file that the node could not read, for example with secrets sealed by different keys.
-        var problems: [String] = []
-        _ = accounts(sealing: sealing, problems: &problems)
-        guard problems.isEmpty else { throw Failure(description: problems.joined(separator: "; ")) }
         return (made.key.id, made.secret)
+    }
+
+    /// Throws if the secrets are sealed with another key. A node could not read a mixture.
+    func check(_ sealing: SealingKey) throws {
+        let keys = accounts.lazy.flatMap { $0.keys + $0.principals.flatMap(\.keys) }
+        guard let key = keys.first(where: \.active) else { return }
+        do { _ = try sealing.open(key.sealed, keyID: key.id) } catch {
+            throw Failure(description: "identities: \(error)")
+        }
     }
 
     private mutating func change(_ subject: Subject, _ body: (inout [Key]) throws -> Void) throws {
@@ -167,9 +159,7 @@ extension IdentityFile {
                 if Self.change(&accounts[account].principals[principal].keys, id, change) { return }
             }
         }
-        throw Failure(
-            description: "there is no key \(id) in this file; for a key that a tenant has created, use `busbar iam key`"
-        )
+        throw Failure(description: "there is no access key \(id)")
     }
 
     package mutating func changeKey(_ id: String, isActive: Bool) throws {
@@ -187,13 +177,29 @@ extension IdentityFile {
     }
 
     /// Creates a key with its secret. The secret is shown once and only kept encrypted.
-    static func makeKey(of account: AccountID, sealing: SealingKey, now: String, secret: String? = nil) throws -> (
+    static func makeKey(
+        of account: AccountID,
+        sealing: SealingKey,
+        now: String = CivilTime(Timestamp.system).iso8601,
+        secret: String? = nil
+    ) throws -> (
         key: Key, secret: String
     ) {
         var random: any RandomNumberGenerator = SystemRandomNumberGenerator()
         let id = AccessKeyID.make(.longTerm, account: account, using: &random)
         let secret = secret ?? RandomText.make(40, of: RandomText.secret)
         return (Key(id: id, sealed: try sealing.seal(secret, keyID: id), active: true, created: now), secret)
+    }
+}
+
+extension IdentityFile.Account {
+    mutating func setQuotas(_ changes: [QuotaChange]) throws {
+        var changed: [String: Int] = quotas ?? [:]
+        for change in changes {
+            if let fault = change.fault { throw IdentityFile.Failure(description: fault) }
+            changed[change.name] = change.value
+        }
+        quotas = changed.isEmpty ? nil : changed
     }
 }
 

@@ -1,7 +1,7 @@
 import EventModel
 import Foundation
 
-/// The file of accounts, users, roles and keys that `busbar account`, `principal` and `key` edit and a node reads.
+/// Accounts, users, roles and keys, as the identity file has them. Commands edit such a file with `--identities`, and a node reads it.
 package struct IdentityFile: Codable, Equatable, Sendable {
     /// An access key with its encrypted secret.
     package struct Key: Codable, Equatable, Sendable {

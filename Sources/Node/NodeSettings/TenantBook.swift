@@ -1,10 +1,8 @@
-import Accounting
 import Advice
-import Authorization
 import EventModel
 import Foundation
 
-/// The tenants of a cell, and the rules for changing them. Commands and routes apply these to the identity file or to the cell state.
+/// The tenants of a cell, and the rules for changing them. Commands and routes apply these to the cell state.
 package struct TenantBook: Sendable {
     typealias Failure = IdentityFile.Failure
 
@@ -35,39 +33,11 @@ package struct TenantBook: Sendable {
     }
 
     /// All tenants, in order.
-    package var tenants: [TenantFiles.Tenant] { tenants { _ in true } }
+    package var tenants: [TenantFiles.Tenant] { identities.tenants }
 
-    package func tenant(_ account: AccountID) -> TenantFiles.Tenant? { tenants { $0 == account }.first }
+    package func tenant(_ account: AccountID) -> TenantFiles.Tenant? { identities.tenants { $0 == account }.first }
 
-    private func tenants(where isWanted: (AccountID) -> Bool) -> [TenantFiles.Tenant] {
-        var found: [AccountID: TenantFiles.Tenant] = [:]
-        for account in declared where isWanted(account.id) {
-            var tenant: TenantFiles.Tenant = TenantFiles.Tenant(account: account.id)
-            tenant.isConfigured = true
-            tenant.organization = account.organizationID
-            tenant.organizationPaths = account.organizationPaths
-            tenant.keys = (account.keys + account.principals.flatMap(\.keys)).count
-            tenant.users = account.principals.count { $0.declaration.kind == .user }
-            tenant.roles = account.principals.count { $0.declaration.kind == .role }
-            for (quota, value) in account.quotas { tenant.quotas[quota.rawValue] = value }
-            found[account.id] = tenant
-        }
-        for account in file.accounts {
-            guard let id = AccountID(account.id), isWanted(id) else { continue }
-            var tenant: TenantFiles.Tenant = found[id] ?? TenantFiles.Tenant(account: id)
-            tenant.name = account.name
-            tenant.organization = account.organization?.id ?? tenant.organization
-            tenant.organizationPaths = account.organization?.paths ?? tenant.organizationPaths
-            tenant.keys += (account.keys + account.principals.flatMap(\.keys)).count(where: \.active)
-            tenant.users += account.principals.count { $0.kind == "user" }
-            tenant.roles += account.principals.count { $0.kind == "role" }
-            tenant.quotas.merge(account.quotas ?? [:]) { $1 }
-            found[id] = tenant
-        }
-        return found.values.sorted()
-    }
-
-    private var certificate: PeerCertificateCheck? {
+    var certificate: PeerCertificateCheck? {
         configuration.cluster.map { PeerCertificateCheck($0, cell: configuration.cell, node: configuration.node) }
     }
 
@@ -89,13 +59,10 @@ package struct TenantBook: Sendable {
     }
 
     /// The tenant with that account. Throws if it cannot be removed.
-    func removable(_ account: AccountID) throws -> TenantFiles.Tenant {
+    package func removable(_ account: AccountID) throws -> TenantFiles.Tenant {
         let tenants: [TenantFiles.Tenant] = tenants
         guard let tenant = tenants.first(where: { $0.account == account }) else {
             throw Failure(description: "there is no tenant \(account)")
-        }
-        guard !tenant.isConfigured else {
-            throw Failure(description: "\(path) declares account \(account): remove it there, and reload the node")
         }
         guard tenants.count > 1 || configuration.cluster?.peers.registrar != nil else {
             throw Failure(
@@ -106,14 +73,14 @@ package struct TenantBook: Sendable {
         return tenant
     }
 
-    /// Changes ``file``. After an error, the book must be dropped.
+    /// After an error, the book must be dropped.
     ///
     /// `covers` tells whether the certificate for peers covers an account.
     mutating func apply(_ change: TenantChange, sealing: () throws -> SealingKey, covers: (AccountID) -> Bool) throws
         -> TenantOutcome
     {
         let account: AccountID = change.account
-        let former: IdentityFile = file
+        let former: IdentitySet = identities
         var outcome: TenantOutcome = TenantOutcome(isChanged: false)
         switch change.action {
         case .add(let addition):
@@ -121,59 +88,70 @@ package struct TenantBook: Sendable {
                 let text: String = "account \(account) was removed meanwhile; repeat the request"
                 throw Failure(description: text, kind: .temporary)
             }
-            if let cluster = configuration.cluster, tenant(account) == nil, !covers(account) {
-                throw TenantFiles.lackOfCoverage(account, cluster)
-            }
+            if tenant(account) == nil { try requireCoverage(of: account, covers) }
             outcome.key = try add(account, addition, sealing: sealing())
             outcome.warnings = warnings(after: addition, of: account)
         case .setQuotas(let quotas):
-            guard let tenant = tenant(account) else {
+            guard tenant(account) != nil else {
                 throw Failure(description: "there is no tenant \(account)", kind: .noTenant)
             }
-            // An entry in the identity file would keep the account alive after its removal from the configuration.
-            guard !tenant.isConfigured || file.accounts.contains(where: { $0.id == account.description }) else {
-                throw Failure(description: "\(path) declares account \(account): set its quotas there, and reload")
-            }
-            try file.setQuotas(quotas, of: account)
+            var fields: IdentityChange.AccountFields = IdentityChange.AccountFields()
+            fields.quotas = quotas
+            try identities.put(account, fields)
         case .remove:
             guard tenant(account) != nil else { break }
             _ = try removable(account)
-            try file.remove(IdentityFile.Subject(account.description))
+            identities.remove(account)
         }
         outcome.tenant = tenant(account)
-        outcome.isChanged = file != former
+        outcome.isChanged = identities != former
         return outcome
     }
 
-    /// Adds an account with an access key that acts as its root. A repetition returns that key again.
-    mutating func add(_ account: AccountID, _ addition: TenantChange.Addition, sealing: SealingKey) throws
-        -> TenantFiles.FirstKey
-    {
-        let id: String = account.description
-        if let present = file.accounts.first(where: { $0.id == id }) {
-            return try firstKey(of: present, addition, sealing: sealing)
-        }
-        // Scripts for version 0.3.0 have no token, and may repeat a name.
-        try checkNew(account, name: addition.clientToken == nil ? nil : addition.name)
-        file.accounts.append(
-            .init(id: id, name: addition.name, organization: addition.organization, keys: [], principals: [])
-        )
-        try file.setQuotas(addition.quotas, of: account)
-        let secret: String? = addition.clientToken.map(FirstSecret.make)
-        let key = try file.createKey(for: IdentityFile.Subject(id), sealing: sealing, secret: secret)
-        return TenantFiles.FirstKey(id: key.id, secret: key.secret)
+    func requireCoverage(of account: AccountID, _ covers: (AccountID) -> Bool) throws {
+        if let cluster = configuration.cluster, !covers(account) { throw TenantFiles.lackOfCoverage(account, cluster) }
     }
 
-    private func firstKey(of account: IdentityFile.Account, _ addition: TenantChange.Addition, sealing: SealingKey)
-        throws -> TenantFiles.FirstKey
+    /// Adds an account with an access key that acts as its root. A repetition returns that key again.
+    private mutating func add(_ account: AccountID, _ addition: TenantChange.Addition, sealing: SealingKey) throws
+        -> TenantFiles.FirstKey
     {
-        guard let token = addition.clientToken else {
-            throw Failure(
-                description:
-                    "\(configuration.identities?.file ?? path) contains account \(account.id) already. For another "
-                    + "access key, see docs/operations/tenants.md#the-identity-file"
-            )
+        guard let present = file.accounts.first(where: { $0.id == account.description }) else {
+            try checkNew(account, name: addition.name)
+            try file.check(sealing)
+            return try append(account, addition, sealing: sealing)
         }
+        guard let key = try firstKey(of: present, addition, sealing: sealing) else {
+            throw Failure(description: "account \(account) exists already, and has no active key of this client token")
+        }
+        return key
+    }
+
+    mutating func append(_ account: AccountID, _ addition: TenantChange.Addition, sealing: SealingKey) throws
+        -> TenantFiles.FirstKey
+    {
+        let made = try IdentityFile.makeKey(
+            of: account,
+            sealing: sealing,
+            secret: addition.clientToken.map(FirstSecret.make)
+        )
+        var entry: IdentityFile.Account = .init(
+            id: account.description,
+            name: addition.name,
+            keys: [made.key],
+            principals: []
+        )
+        entry.organization = addition.organization
+        try entry.setQuotas(addition.quotas)
+        file.accounts.append(entry)
+        return TenantFiles.FirstKey(id: made.key.id, secret: made.secret)
+    }
+
+    /// The key that an earlier addition with the same client token has made; nil if there is none.
+    func firstKey(of account: IdentityFile.Account, _ addition: TenantChange.Addition, sealing: SealingKey) throws
+        -> TenantFiles.FirstKey?
+    {
+        guard let token = addition.clientToken else { return nil }
         for key in account.keys where key.active {
             let secret: String = try sealing.open(key.sealed, keyID: key.id)
             guard FirstSecret.isMade(secret, for: token) else { continue }
@@ -182,7 +160,7 @@ package struct TenantBook: Sendable {
             }
             return TenantFiles.FirstKey(id: key.id, secret: secret)
         }
-        throw Failure(description: "account \(account.id) exists already, and has no active key of this client token")
+        return nil
     }
 
     private func warnings(after addition: TenantChange.Addition, of account: AccountID) -> [String] {

@@ -74,15 +74,15 @@ package struct TenantOutcome: Sendable {
 /// Makes secrets that prove which client token they were made for, so that no token has to be stored.
 ///
 /// The first half is random. The second is a digest of the first and the token.
-enum FirstSecret {
+package enum FirstSecret {
     private static let half: Int = 20
 
-    static func make(for token: String) -> String {
+    package static func make(for token: String) -> String {
         let random: String = RandomText.make(half, of: RandomText.secret)
         return random + proof(random, token)
     }
 
-    static func isMade(_ secret: String, for token: String) -> Bool {
+    package static func isMade(_ secret: String, for token: String) -> Bool {
         let random: String = String(secret.prefix(half))
         // Digests are compared, so the time taken reveals nothing about the secret.
         return OpenSSLDigest.sha256(Array(secret.utf8))

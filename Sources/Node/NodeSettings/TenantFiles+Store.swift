@@ -2,6 +2,9 @@ import Foundation
 import TLS
 
 extension TenantFiles {
+    /// ``edit(_:)`` queues nothing.
+    package var hasPendingCommands: Bool { get throws { false } }
+
     /// Decides on what the identity file has while it is locked.
     package func edit<Value>(_ change: (inout TenantBook) throws -> Value) throws -> Value {
         try IdentityFile.edit(identities.file) { file in

@@ -2,7 +2,7 @@ import EventModel
 import Foundation
 import TLS
 
-/// The files that declare the accounts of a node: its configuration, and the identity file that commands edit.
+/// The files of a node, through which a command sees and changes its tenants while it is stopped.
 package struct TenantFiles {
     package typealias Failure = IdentityFile.Failure
 
@@ -18,13 +18,11 @@ package struct TenantFiles {
         package var roles = 0
         /// Its own quotas, by name.
         package var quotas: [String: Int] = [:]
-        /// Whether the configuration file declares the account, too.
-        var isConfigured = false
 
         package init(account: AccountID) { self.account = account }
     }
 
-    package struct NewTenant: Equatable {
+    package struct NewTenant: Equatable, Sendable {
         package let account: AccountID
         package let name: String?
 
@@ -37,6 +35,11 @@ package struct TenantFiles {
     package struct FirstKey: Sendable {
         package let id: String
         package let secret: String
+
+        package init(id: String, secret: String) {
+            self.id = id
+            self.secret = secret
+        }
     }
 
     /// The configuration file.
@@ -124,38 +127,57 @@ package struct TenantFiles {
         }
     }
 
-    /// The accounts that the certificate in the node's files does not cover.
-    package func uncovered(_ accounts: [AccountID]) -> [AccountID] {
-        guard let certificate else { return [] }
-        return accounts.filter { certificate.covers($0) == false }
+    /// Throws unless the certificate in the node's files covers these accounts.
+    package func requireCoverage(of accounts: [AccountID]) throws {
+        guard let cluster = configuration.cluster, let certificate,
+            let account = accounts.first(where: { certificate.covers($0) == false })
+        else { return }
+        guard isEnrolled else { throw Self.lackOfCoverage(account, cluster) }
+        throw Failure(
+            description: "The node must run, so that it can get a certificate for the account. Nothing was changed."
+        )
     }
 
-    /// Adds accounts, each with an access key that acts as its root. Nothing is written if the node could not use one of them.
+    /// Adds accounts. Nothing is written if the node could not use one of them.
+    package func add(_ batch: TenantBatch) throws -> TenantBatch.Outcome {
+        let present: TenantBook = try book()
+        _ = try present.check(batch)
+        try requireCoverage(of: present.missing(batch.tenants.map(\.account)))
+        try makeFiles()
+        return try edit { try $0.add(batch) { _ in true } }
+    }
+
+    /// The same for accounts that must be new.
     package func add(_ tenants: [NewTenant], organization: IdentityFile.Organization?, quotas: [QuotaChange] = [])
         throws -> [FirstKey]
     {
-        let present: TenantBook = try book()
-        for tenant in tenants { try present.checkNew(tenant.account, name: nil) }
-        if let cluster = configuration.cluster, let account = uncovered(tenants.map(\.account)).first {
-            throw Self.lackOfCoverage(account, cluster)
-        }
-        try makeFiles()
-        let sealing: SealingKey = try sealingKey()
-        return try edit { book in
-            try tenants.map {
-                try book.add(
-                    $0.account,
-                    .init(name: $0.name, organization: organization, quotas: quotas),
-                    sealing: sealing
-                )
-            }
+        let common: TenantChange.Addition = TenantChange.Addition(name: nil, organization: organization, quotas: quotas)
+        return try zip(tenants, add(TenantBatch(tenants, common: common, allowsSameName: true)).keys).map {
+            tenant,
+            key in
+            guard let key else { throw Failure(description: "account \(tenant.account) exists already") }
+            return key
         }
     }
 
-    /// Changes the identity file. The node uses the change after a reload.
     package func apply(_ change: TenantChange) throws -> TenantOutcome {
         if case .add = change.action { try makeFiles() }
-        return try edit { try $0.apply(change, sealing: sealingKey, covers: covers) }
+        return try edit { try $0.apply(change, covers: covers) }
+    }
+
+    package func apply(_ change: IdentityChange) throws -> IdentityOutcome {
+        if case .putAccount(let account, _) = change, try !book().identities.contains(account) {
+            try requireCoverage(of: [account])
+            try makeFiles()
+        }
+        if case .createKey = change { try makeFiles() }
+        return try edit { try $0.apply(change) { _ in true } }
+    }
+
+    /// A second copy of an account would get its calls and events, but has none of its resources.
+    package static func refusal(of account: AccountID, hostedBy cell: String) -> String {
+        "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or give --force if that cell "
+            + "has lost it for good. Nothing was changed."
     }
 
     static func lackOfCoverage(_ account: AccountID, _ cluster: NodeConfiguration.Cluster) -> Failure {
@@ -180,122 +202,12 @@ package struct TenantFiles {
     /// All tenants, in order.
     package func tenants() throws -> [Tenant] { try book().tenants }
 
-    /// The tenant with that account.
-    ///
-    /// - Throws: ``IdentityFile/Failure`` if it cannot be removed.
-    package func removable(_ account: AccountID) throws -> Tenant { try book().removable(account) }
-
-    /// Removes an account from the identity file.
-    package func remove(_ account: AccountID) throws {
-        try IdentityFile.edit(identities.file) { try $0.remove(IdentityFile.Subject(account.description)) }
-    }
-}
-
-/// Accounts that move to and from other cells.
-extension TenantFiles {
     package func sealingKey() throws -> SealingKey {
         try SealingKey(
             file: identities.sealingKeyFile,
             variable: identities.sealingKeyVariable,
             environment: environment
         )
-    }
-
-    /// Checks whether an account can move to another cell.
-    package func checkDeparture(of account: AccountID) throws {
-        guard !configuration.accounts.contains(where: { $0.id == account }) else {
-            throw Failure(
-                description: "\(path) declares account \(account), and only accounts of the identity file can move. "
-                    + "Make the account there with `busbar account put`, `principal put` and `key create` first"
-            )
-        }
-        _ = try removable(account)
-    }
-
-    /// Checks whether the node can host an account that comes from another cell.
-    package func checkArrival(of account: AccountID) throws {
-        try checkIsNotForEdges(account)
-        // The sender asks before it gets the grant, and checks the certificate itself afterwards.
-        guard isEnrolled || covers(account) else {
-            throw Failure(description: "the certificate of the cell does not cover account \(account)")
-        }
-        try makeFiles()
-        _ = try sealingKey()
-    }
-
-    /// Checks whether this process can change the identity file.
-    package func checkWriting() throws {
-        do {
-            try IdentityFile.edit(identities.file) { _ in }
-        } catch {
-            throw Failure(
-                description: "the node cannot write \(identities.file) (\(error)). Keep the identity file in the data "
-                    + "directory, \(configuration.dataDirectory)"
-            )
-        }
-    }
-
-    /// An account as JSON, in which its secrets are readable.
-    package func exported(_ account: AccountID) throws -> [UInt8] {
-        let sealing = try sealingKey()
-        let file = try IdentityFile.load(identities.file)
-        let found = try file.accounts[file.index(of: account)]
-        let open = try found.changingKeys { key in try sealing.open(key.sealed, keyID: key.id) }
-        return Array(try CanonicalJSON.encode(open).utf8)
-    }
-
-    /// Deactivates the keys that are inactive in the account of another cell.
-    package func withdraw(_ bytes: [UInt8], of account: AccountID) throws {
-        let open: IdentityFile.Account = try CanonicalJSON.decode(bytes)
-        let inactive: [String] = (open.keys + open.principals.flatMap(\.keys)).filter { !$0.active }.map(\.id)
-        try IdentityFile.edit(identities.file) { file in
-            let present: [String] = file.accounts.first { $0.id == account.description }?.keyIDs ?? []
-            for id in inactive where present.contains(id) { try file.changeKey(id, isActive: false) }
-        }
-    }
-
-    /// Adds an account of another cell, and seals its secrets.
-    package func take(_ bytes: [UInt8], of account: AccountID) throws {
-        let sealing = try sealingKey()
-        let open = try JSONDecoder().decode(IdentityFile.Account.self, from: Data(bytes))
-        guard open.id == account.description else { throw Failure(description: "these identities are of \(open.id)") }
-        let sealed = try open.changingKeys { key in try sealing.seal(key.sealed, keyID: key.id) }
-        try IdentityFile.edit(identities.file) { file in
-            file.accounts.removeAll { $0.id == sealed.id }
-            // The node would not start with an access key that two accounts have.
-            let configured = configuration.accounts.flatMap { $0.keys + $0.principals.flatMap(\.keys) }.map(\.id)
-            let known = Set(configured + file.accounts.flatMap(\.keyIDs))
-            if let id = sealed.keyIDs.first(where: known.contains) {
-                throw Failure(description: "another account of the cell has the access key \(id) too: replace it first")
-            }
-            file.accounts.append(sealed)
-        }
-    }
-
-    /// Removes an account from the identity file, if it is there.
-    package func removeIfPresent(_ account: AccountID) throws {
-        guard try IdentityFile.load(identities.file).accounts.contains(where: { $0.id == account.description }) else {
-            return
-        }
-        try remove(account)
-    }
-}
-
-extension IdentityFile.Account {
-    /// The ids of the access keys of the account and of its users.
-    fileprivate var keyIDs: [String] { (keys + principals.flatMap(\.keys)).map(\.id) }
-
-    /// The account with other texts for the secrets of all keys.
-    fileprivate func changingKeys(_ secret: (IdentityFile.Key) throws -> String) throws -> Self {
-        let change = { (key: IdentityFile.Key) in
-            var key = key
-            key.sealed = try secret(key)
-            return key
-        }
-        var account = self
-        account.keys = try keys.map(change)
-        for index in principals.indices { account.principals[index].keys = try principals[index].keys.map(change) }
-        return account
     }
 }
 

@@ -33,6 +33,8 @@ extension AccountCommand {
                 """
         )
         var force: Bool = false
+        @Flag(help: "Print the result as JSON, and the progress to standard error.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
@@ -73,14 +75,17 @@ extension AccountCommand {
             return view
         }
 
+        private func tell(_ line: String) { if json { StandardStreams.say(line) } else { print(line) } }
+
         private func check() throws {
             let view = try node.client().call(\.checkMove, .with { ($0.account, $0.to) = (account, to) })
             let cell = to ?? ""
-            for text in view.warnings { print("Warning: \(text).") }
-            for text in view.gaps { print("Cell \(cell) lacks what the account needs: \(text).") }
-            for text in view.obstacles { print("Refused: \(text).") }
+            if json { CommandOutput.show(view.json, as: [], isJSON: true) }
+            for text in view.warnings { tell("Warning: \(text).") }
+            for text in view.gaps { tell("Cell \(cell) lacks what the account needs: \(text).") }
+            for text in view.obstacles { tell("Refused: \(text).") }
             let canMove = view.obstacles.isEmpty && (force || view.gaps.isEmpty)
-            print("Account \(account) \(canMove ? "can" : "cannot") move to cell \(cell). Nothing was changed.")
+            tell("Account \(account) \(canMove ? "can" : "cannot") move to cell \(cell). Nothing was changed.")
             guard canMove else { throw ExitCode(1) }
         }
 
@@ -96,11 +101,12 @@ extension AccountCommand {
 
         func run() async throws {
             if dryRun { return try check() }
-            let view = try await Self.follow(account, to: to, force: force, at: node.client()) { print($0) }
+            let view = try await Self.follow(account, to: to, force: force, at: node.client()) { tell($0) }
+            if json { CommandOutput.show(view.json, as: [], isJSON: true) }
             guard view.state == (undo ? .stayed : .moved) else { throw ExitCode(1) }
             guard let to else { return }
-            print("Its clients must call cell \(to) from now on, with the same access keys, unless they use a gateway.")
-            for line in view.advice ?? [] { print(line) }
+            tell("Its clients must call cell \(to) from now on, with the same access keys, unless they use a gateway.")
+            for line in view.advice ?? [] { tell(line) }
         }
 
         private static let nouns = [

@@ -19,6 +19,8 @@ struct IAMCommand: AsyncParsableCommand {
 
         @Argument(help: "The account ID.")
         var account: String
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
@@ -28,6 +30,7 @@ struct IAMCommand: AsyncParsableCommand {
         func run() async throws {
             try AccountID.argument(account)
             let response = try node.client().call(\.identities, account)
+            guard !json else { return CommandOutput.show(response.json, as: [], isJSON: true) }
             for identity in response.identities.sorted(by: { $0.arn < $1.arn }) {
                 print(identity.arn + (identity.isHidden ? " (hidden by the configuration)" : ""))
                 for key in identity.keys {
@@ -48,16 +51,16 @@ struct IAMCommand: AsyncParsableCommand {
         }
 
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Deactivate, activate or delete an access key that a tenant has created.",
-            discussion: scope.help(
-                "The change applies to the next request. The tenant cannot activate a key that you have deactivated."
-            )
+            abstract: "Deactivate, activate or delete an access key, as `busbar key` does.",
+            discussion: scope.help()
         )
 
         @Argument(help: "What to do.")
         var action: Action
         @Argument(help: "The key's id.")
         var id: String
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func cells(in group: LocalGroup) throws -> [GroupCell] {
@@ -68,8 +71,12 @@ struct IAMCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let response = try node.client().call(\.changeKey, .with { ($0.id, $0.action) = (id, action.rawValue) })
-            print("The key \(id) of account \(response.account) is \(action.rawValue)d.")
+            let response = try node.client().callUntilDecided(
+                \.changeKey,
+                .with { ($0.id, $0.action) = (id, action.rawValue) }
+            )
+            let line: String = "The key \(id) of account \(response.account) is \(action.rawValue)d."
+            CommandOutput.show(response.json, as: [line], isJSON: json)
         }
     }
 }

@@ -1,5 +1,6 @@
 import AWSWire
 import ArgumentParser
+import EventModel
 import Foundation
 import NodeSettings
 
@@ -14,6 +15,9 @@ extension KeyCommand {
                 """
         )
 
+        @Flag(help: "Print the token as JSON.")
+        var json: Bool = false
+
         func run() throws {
             let environment = ProcessInfo.processInfo.environment
             guard let id = environment["AWS_ACCESS_KEY_ID"]?.asSecret,
@@ -22,7 +26,8 @@ extension KeyCommand {
             else {
                 throw ValidationError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set.")
             }
-            print(BearerToken.make(accessKeyID: id, secret: secret, digest: OpenSSLDigest()))
+            let token: String = BearerToken.make(accessKeyID: id, secret: secret, digest: OpenSSLDigest())
+            CommandOutput.show(["token": .string(token)], as: [token], isJSON: json)
         }
     }
 }

@@ -78,14 +78,17 @@ extension ConfigCommand {
         @Flag(help: "Do not ask before a change that causes an outage or a loss.")
         var yes: Bool = false
 
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run(in group: LocalGroup) async throws {
-            try await ConfigCommand.change(name, to: SettingText.parse(value), in: group, yes: yes)
+            try await ConfigCommand.change(name, to: SettingText.parse(value), in: group, yes: yes, json: json)
         }
 
         func run() async throws {
-            try await ConfigCommand.change(name, to: SettingText.parse(value), at: node.client(), yes: yes)
+            try await ConfigCommand.change(name, to: SettingText.parse(value), at: node.client(), yes: yes, json: json)
         }
     }
 
@@ -104,24 +107,29 @@ extension ConfigCommand {
         @Flag(help: "Do not ask before a change that causes an outage or a loss.")
         var yes: Bool = false
 
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run(in group: LocalGroup) async throws {
-            try await ConfigCommand.change(name, to: nil, in: group, yes: yes)
+            try await ConfigCommand.change(name, to: nil, in: group, yes: yes, json: json)
         }
 
-        func run() async throws { try await ConfigCommand.change(name, to: nil, at: node.client(), yes: yes) }
+        func run() async throws {
+            try await ConfigCommand.change(name, to: nil, at: node.client(), yes: yes, json: json)
+        }
     }
 
     struct History: ScopedCommand {
         static let scope: CommandScope = .group
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "history",
-            abstract: "List the last changes of shared settings, with who made them and when.",
+            abstract: "List the last changes of shared settings and identities, with who made them and when.",
             discussion: scope.help()
         )
 
-        @Argument(help: "Only the changes of this setting or section.")
+        @Argument(help: "Only the changes of this setting or section, or of this account, user, role or access key.")
         var name: String?
 
         @Flag(help: "Print the response as JSON.")
@@ -133,7 +141,7 @@ extension ConfigCommand {
 
         func run() async throws {
             var view: SettingsHistoryView = try node.client().call(\.settingsHistory)
-            if let name { view.changes.removeAll { !$0.name.isWithin(name) && !name.isWithin($0.name) } }
+            if let name { view.changes.removeAll { !Self.matches($0.name, name) } }
             guard !json else { return print(JSONValue.object(view.json).text) }
             for change in view.changes {
                 print(
@@ -141,6 +149,11 @@ extension ConfigCommand {
                 )
             }
             if view.changes.isEmpty { StandardStreams.say("No change is recorded.") }
+        }
+
+        /// The name of an identity is a phrase, such as `user ann of account 111122223333`.
+        private static func matches(_ subject: String, _ wanted: String) -> Bool {
+            subject.isWithin(wanted) || wanted.isWithin(subject) || " \(subject) ".contains(" \(wanted) ")
         }
 
         private static func show(_ text: String?) -> String {
@@ -151,21 +164,25 @@ extension ConfigCommand {
     }
 
     /// Sets a setting in one cell, or unsets it for a value of nil.
-    static func change(_ name: String, to value: JSONValue?, at client: AdminClient, yes: Bool) async throws {
+    static func change(_ name: String, to value: JSONValue?, at client: AdminClient, yes: Bool, json: Bool = false)
+        async throws
+    {
         let review: SettingsReview = try SettingsReview(setting: name, to: value, at: [client])
         try review.confirm(yes: yes)
-        try await finish(try review.store(value, as: name, at: client), name, client)
+        try await finish(try review.store(value, as: name, at: client), name, client, json: json)
         if let value { try NetworkCommand.advise(on: name, value) { [client] } }
     }
 
     /// The same in all cells of a group.
-    static func change(_ name: String, to value: JSONValue?, in group: LocalGroup, yes: Bool) async throws {
+    static func change(_ name: String, to value: JSONValue?, in group: LocalGroup, yes: Bool, json: Bool = false)
+        async throws
+    {
         let clients: [AdminClient] = try cells(changing: name, in: group).map { try $0.client() }
         let review: SettingsReview = try SettingsReview(setting: name, to: value, at: clients)
         try review.confirm(yes: yes)
-        try await group.each { cell in
+        try await group.each(output: json ? .json : .text) { cell in
             let client: AdminClient = try cell.client()
-            try await finish(try review.store(value, as: name, at: client), name, client)
+            try await finish(try review.store(value, as: name, at: client), name, client, json: json)
         }
         if let value { try NetworkCommand.advise(on: name, value) { clients } }
     }
@@ -180,10 +197,14 @@ extension ConfigCommand {
     }
 
     /// Waits until the node uses a stored change.
-    private static func finish(_ view: SettingsChangeView, _ name: String, _ client: AdminClient) async throws {
+    private static func finish(_ view: SettingsChangeView, _ name: String, _ client: AdminClient, json: Bool)
+        async throws
+    {
         for warning in view.warnings { StandardStreams.say("warning: \(warning)") }
         guard !view.pending.isEmpty else {
-            return print(view.changed.isEmpty ? "\(name) has this value already." : "\(name) is changed, and in force.")
+            let line: String =
+                view.changed.isEmpty ? "\(name) has this value already." : "\(name) is changed, and in force."
+            return CommandOutput.show(view.json, as: [line], isJSON: json)
         }
         StandardStreams.say("\(name) is stored. The node hands over or begins anew to use it.")
         let deadline: ContinuousClock.Instant = .now + .seconds(300)
@@ -196,6 +217,8 @@ extension ConfigCommand {
             }
             try await Task.sleep(for: .milliseconds(200))
         }
-        print("\(name) is changed, and in force.")
+        var done: SettingsChangeView = view
+        done.pending = []
+        CommandOutput.show(done.json, as: ["\(name) is changed, and in force."], isJSON: json)
     }
 }

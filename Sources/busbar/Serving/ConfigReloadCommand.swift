@@ -13,7 +13,7 @@ extension ConfigCommand {
             abstract: "Reload a running node's files, and print the result.",
             discussion: """
                 Like SIGHUP, it applies valid changes and reports invalid ones. The exit status is 1 when something \
-                was refused. If tenants would lose service or data by a shared setting, it says so and asks first.
+                was refused. If tenants would lose service or data, or a file is an earlier version, it says so and asks first.
 
                 Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
                 revocation lists and delivery settings act on the cell; all other settings act on their node. In a cell \
@@ -29,7 +29,7 @@ extension ConfigCommand {
         @Flag(help: "Replace the cell's settings and declared accounts with those of this member's configuration file.")
         var overwrite: Bool = false
 
-        @Flag(help: "Do not ask before a change that causes an outage or a loss.")
+        @Flag(help: "Do not ask before a change that causes an outage or a loss, or that undoes a later one.")
         var yes: Bool = false
 
         var groupOutput: GroupOutput { json ? .json : .text }

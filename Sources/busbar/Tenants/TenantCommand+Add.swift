@@ -35,7 +35,7 @@ extension TenantCommand {
         @Option(
             help: """
                 A random text of 16 to 128 characters. A repetition of the command with it prints the same keys again, so \
-                keep it secret. It needs a running node.
+                keep it secret.
                 """
         )
         var clientToken: String?
@@ -90,8 +90,7 @@ extension TenantCommand {
         func run(in group: LocalGroup) async throws {
             let tenants: [TenantFiles.NewTenant] = try tenants()
             for cell in group.cells where tenants.contains(where: { $0.name != nil }) {
-                let book: TenantBook = try TenantFiles(cell.file).book()
-                for tenant in tenants { try book.checkNameIsFree(tenant.name, for: tenant.account) }
+                try Self.checkNames(of: tenants, against: TenantCommand.List.read(on(cell).node.place()).tenants)
             }
             var placement: TenantPlacement = try await .measure(group)
             let listing: GrantListing? = try group.cells.first { $0.name == group.names[0] }?.client().ifAvailable(
@@ -112,80 +111,85 @@ extension TenantCommand {
 
         /// `cell` is the name of a group's cell.
         private func add(_ wanted: [TenantFiles.NewTenant], cell: String?) throws {
-            if let client = try node.remoteClient() { return try add(wanted, through: client, cell: cell) }
-            let files: TenantFiles = try node.files()
-            if clientToken != nil {
-                guard let client = try node.client(files) else {
-                    throw ValidationError("admin.port is 0 in this file: name the address with --admin.")
+            let target: IdentityPlace = try node.place()
+            var input: AddTenantsInput = try input(for: wanted)
+            if case .running(let client, nil) = target {
+                let listing: TenantsView = try client.callUntilDecided(\.tenants, NoInput())
+                let place: Place = try place(endpoint: listing.endpoint, regions: listing.regions)
+                return try conclude(send(input, to: client), wanted, at: place, cell: cell) {
+                    TenantCommand.say("Cell \(listing.cell) hosts \(TenantNodeOptions.subject(wanted.map(\.account))).")
                 }
-                return try add(wanted, through: client, cell: cell)
             }
-            try node.checkCanSubmit(files)
-            // So that an interrupted command can be repeated.
-            let present: Set<AccountID> = accounts.count == 1 ? [] : Set(try files.tenants().map(\.account))
-            let tenants: [TenantFiles.NewTenant] = wanted.filter { !present.contains($0.account) }
-            for tenant in wanted where present.contains(tenant.account) { sayExists(tenant.account) }
-            if !tenants.isEmpty { try create(tenants, files, cell: cell) }
-            try node.apply(files, wanted.map(\.account), isHosted: true)
-            if tenants.count < wanted.count { throw ExitCode.failure }
+            let files: TenantFiles = try node.files()
+            let configuration: NodeConfiguration = files.configuration
+            let place: Place = try place(endpoint: configuration.clientEndpoint, regions: configuration.regions)
+            input.allowSameName = name != nil && clientToken == nil ? true : nil
+            guard case .running(let client, _) = target else {
+                let batch: TenantBatch = try IdentityPlace.checked(input.batch)
+                if !force { try node.checkNoOtherCellHosts(files.book().missing(wanted.map(\.account)), files) }
+                return try conclude(AddedTenantsView(batch, files.add(batch)), wanted, at: place, cell: cell) {
+                    IdentityPlace.sayQueued(files)
+                }
+            }
+            if !files.isEnrolled { try files.requireCoverage(of: wanted.map(\.account)) }
+            try conclude(send(input, to: client), wanted, at: place, cell: cell) {
+                let own: String = configuration.cellMembers == nil ? "The node" : "The cell"
+                let holder: String = configuration.group == nil ? own : "Cell \(configuration.cell)"
+                TenantCommand.say("\(holder) hosts \(TenantNodeOptions.subject(wanted.map(\.account))).")
+            }
         }
 
-        private func create(_ tenants: [TenantFiles.NewTenant], _ files: TenantFiles, cell: String?) throws {
-            let client: AdminClient? = try node.client(files)
-            for account in tenants.map(\.account) {
-                let remains: PurgeView? = try client?.ifAvailable(\.purgeStatus, account)
-                try requireOrganization(of: account, with: remains)
-                guard remains?.isPending != true else {
-                    throw AdminClient.Failure(
-                        description:
-                            "Account \(account) is being purged. `busbar tenant remove \(account) --purge` waits for the end. Nothing was changed."
-                    )
-                }
+        private func input(for wanted: [TenantFiles.NewTenant]) throws -> AddTenantsInput {
+            let quotas: [QuotaChange] = try quotas()
+            let tenants: [AddTenantsInput.Tenant] = try wanted.map { tenant in
+                try .with { ($0.account, $0.name) = (tenant.account.description, tenant.name) }
             }
-            if !force { try node.checkNoOtherCellHosts(tenants.map(\.account), files) }
-            let place: Place = try place(
-                endpoint: files.configuration.clientEndpoint,
-                regions: files.configuration.regions
-            )
-            let book: TenantBook = try files.book()
-            // Before a grant reserves the accounts.
-            try checkNames(of: tenants, in: book)
-            try node.obtainGrants(for: tenants.map(\.account), organization: organization, force: force, files)
-            let keys: [TenantFiles.FirstKey] = try files.add(
-                tenants,
-                organization: organization.map { .init(id: $0, paths: organizationPath) },
-                quotas: quotas()
-            )
-            // First, because the secrets cannot be shown again.
-            for (tenant, key) in zip(tenants, keys) {
-                show(tenant, at: place, keyID: key.id, secret: key.secret, cell: cell)
+            return try .with {
+                $0.tenants = tenants
+                $0.clientToken = clientToken ?? RandomText.make(32, of: RandomText.secret)
+                $0.organization = organization
+                $0.noOrganization = noOrganization ? true : nil
+                $0.organizationPaths = organizationPath.isEmpty ? nil : organizationPath
+                $0.quotas = quotas.isEmpty ? nil : QuotaValues(quotas)
+                $0.force = force ? true : nil
+            }
+        }
+
+        /// Prints the keys first, because their secrets cannot be shown again.
+        private func conclude(
+            _ view: AddedTenantsView,
+            _ wanted: [TenantFiles.NewTenant],
+            at place: Place,
+            cell: String?,
+            sayOutcome: () -> Void
+        ) throws {
+            var shown: Int = 0
+            for (tenant, added) in zip(wanted, view.tenants) {
+                guard let id = added.accessKeyId, let secret = added.secretAccessKey else {
+                    TenantCommand.say(
+                        "Account \(tenant.account) exists already. `busbar key create` makes another key."
+                    )
+                    continue
+                }
+                show(tenant, at: place, keyID: id, secret: secret, cell: cell)
+                shown += 1
             }
             _ = StandardStreams.flush()
-            guard let organization else { return }
-            for warning in book.warnings(on: .init(id: organization, paths: organizationPath), of: tenants[0].account) {
+            for warning in view.warnings { TenantCommand.say("warning: \(warning)") }
+            if shown > 0, view.tenants.count == wanted.count {
                 TenantCommand.say("")
-                TenantCommand.say(warning)
+                sayOutcome()
             }
+            if shown < wanted.count { throw ExitCode.failure }
         }
 
-        /// A removed account leaves the guardrails of its organization only on request.
-        func requireOrganization(of account: AccountID, with remains: PurgeView?) throws {
-            guard !noOrganization, let id = remains?.boundOrganization else { return }
-            let former: FormerOrganization = FormerOrganization(id: id, paths: remains?.boundPaths ?? [])
-            guard former.isOmitted(organization: organization, paths: organizationPath) else { return }
-            let paths: String =
-                former.paths.isEmpty ? "" : " --organization-path \(former.paths.joined(separator: " "))"
-            let remedy: String = "Repeat the command with --organization \(id)\(paths), or with --no-organization"
-            throw AdminClient.Failure(description: former.refusal(toAdd: account, remedy: remedy))
-        }
-
-        /// Version 0.3.0 accepts any `--name`, so that form only warns.
-        private func checkNames(of tenants: [TenantFiles.NewTenant], in book: TenantBook) throws {
-            do {
-                for tenant in tenants { try book.checkNameIsFree(tenant.name, for: tenant.account) }
-            } catch {
-                guard name != nil else { throw error }
-                TenantCommand.say("warning: \(error)")
+        private static func checkNames(of wanted: [TenantFiles.NewTenant], against present: [TenantFiles.Tenant]) throws
+        {
+            var owners: [String: AccountID] = [:]
+            for tenant in present { if let name = tenant.name { owners[name] = tenant.account } }
+            for tenant in wanted {
+                guard let name = tenant.name, let other = owners[name], other != tenant.account else { continue }
+                throw AdminClient.Failure(description: "account \(other) has the name \(name) already")
             }
         }
 
@@ -206,10 +210,6 @@ extension TenantCommand {
                 throw ValidationError("The node does not accept the region \(region).")
             }
             return Place(endpoint: endpoint, region: region ?? regions.first ?? "us-east-1")
-        }
-
-        func sayExists(_ account: AccountID) {
-            TenantCommand.say("Account \(account) exists already. `busbar key create` makes another key.")
         }
 
         func show(_ tenant: TenantFiles.NewTenant, at place: Place, keyID: String, secret: String, cell: String?) {

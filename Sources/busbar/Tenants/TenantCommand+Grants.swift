@@ -1,7 +1,6 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
-import Glibc
 import NodeSettings
 import NodeSupport
 import TypedInput
@@ -28,6 +27,8 @@ extension TenantCommand {
         var from: String?
         @Flag(help: "Take the accounts from a cell that has lost them for good.")
         var force: Bool = false
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         private var organization: String? { subjects.count == 1 && subjects[0].hasPrefix("o-") ? subjects[0] : nil }
@@ -55,7 +56,8 @@ extension TenantCommand {
             )
             let subject = subjects.count == 1 ? subjects[0] : "\(Set(subjects).count) accounts"
             let cell = (to ?? from).map { "Cell \($0)" } ?? "This cell"
-            print("\(cell) \(from == nil ? "may speak" : "may no longer speak") for \(subject).")
+            let line: String = "\(cell) \(from == nil ? "may speak" : "may no longer speak") for \(subject)."
+            CommandOutput.show(view.json, as: [line], isJSON: json)
             for name in view.lagging { TenantCommand.say("Warning: \(name) has not renewed its certificate yet.") }
         }
     }
@@ -85,43 +87,6 @@ extension TenantCommand {
             for line in TextTable.lines([["ACCOUNT", "ORGANIZATION", "CELL", "STATE"]] + accounts + organizations) {
                 print(line)
             }
-        }
-    }
-}
-
-extension TenantNodeOptions {
-    /// Has the issuing cell grant new accounts to this one, if the node has its certificates from there.
-    func obtainGrants(for wanted: [AccountID], organization: String?, force: Bool, _ files: TenantFiles) throws {
-        guard files.isEnrolled else { return }
-        let accounts: [AccountID] = Set(wanted).subtracting(try files.tenants().map(\.account)).sorted()
-        guard !accounts.isEmpty else { return }
-        guard let client = try client(files), client.isListening else {
-            // A cell that was restored gets its grant when it reports the account.
-            if files.uncovered(accounts).isEmpty { return }
-            throw AdminClient.Failure(
-                description: "The node must run, so that it can get a certificate for the account. Nothing was changed."
-            )
-        }
-        let view = try client.callUntilDecided(
-            \.grant,
-            .with {
-                ($0.accounts, $0.organization, $0.force) = (
-                    accounts.map(\.description), organization, force ? true : nil
-                )
-            }
-        )
-        // A new cell does not wait for its first node, because that has not asked for a renewal yet.
-        let deadline = ContinuousClock.now + .seconds(10)
-        while !files.uncovered(accounts).isEmpty, .now < deadline { usleep(100_000) }
-        guard files.uncovered(accounts).isEmpty else {
-            throw AdminClient.Failure(
-                description:
-                    "\(files.configuration.node) has not got its new certificate. Run `busbar doctor`, and then "
-                    + "this command again. The account was not added."
-            )
-        }
-        for name in view.lagging {
-            TenantCommand.say("Warning: \(name) cannot lead the cell until it has renewed its certificate.")
         }
     }
 }

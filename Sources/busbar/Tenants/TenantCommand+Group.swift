@@ -34,10 +34,10 @@ extension TenantCommand.List {
         CommandScope.announce("cells \(group.names.joined(separator: ", "))")
         var rows: [Row] = []
         let answers: GroupAnswers<Void> = group.ask { cell in
-            let tenants: [TenantFiles.Tenant] = try TenantFiles(cell.file).tenants()
-            var standing: TenantCommand.Standing?
-            defer { rows += tenants.map { Row(cell: cell.name, tenant: $0, standing: standing) } }
-            standing = try TenantCommand.Standing(asking: cell.client())
+            let (tenants, standing) = try Self.read(on(cell).node.place())
+            rows += tenants.map { Row(cell: cell.name, tenant: $0, standing: standing) }
+            // This says why the cell does not respond.
+            if standing == nil { try cell.client().call(\.tenants, NoInput()) }
         }
         rows.sort { $0.tenant < $1.tenant }
         if json {

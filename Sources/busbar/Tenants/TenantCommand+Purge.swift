@@ -1,25 +1,9 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
-import NodeSettings
 import NodeSupport
 
 extension TenantCommand.Remove {
-    /// Removes the account if the files still have it, and then has the node delete its data.
-    func removeAndPurge(_ account: AccountID, _ files: TenantFiles) async throws {
-        let isListed = try files.tenants().contains { $0.account == account }
-        if isListed { _ = try files.removable(account) }
-        guard let client = try node.client(files), client.isListening else {
-            throw AdminClient.Failure(
-                description: "--purge needs a running node and its admin address. Nothing was changed."
-            )
-        }
-        try await deleteData(of: account, isListed: isListed, client) {
-            if isListed { try files.remove(account) }
-            try node.apply(files, [account], isHosted: false)
-        }
-    }
-
     /// Asks for confirmation, calls `remove`, and waits until the data is deleted.
     func deleteData(of account: AccountID, isListed: Bool, _ client: AdminClient, remove: () throws -> Void)
         async throws

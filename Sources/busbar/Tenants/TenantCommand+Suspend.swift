@@ -19,6 +19,8 @@ extension TenantCommand {
         var account: String
         @Option(help: "One line that the tenant sees in each refusal.")
         var reason: String
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
@@ -35,8 +37,8 @@ extension TenantCommand {
                 $0.account = account
                 $0.reason = reason
             }
-            _ = try node.client().call(\.suspendTenant, input)
-            print("Account \(account) is suspended: \(reason)")
+            let view: TenantChangeView = try node.client().call(\.suspendTenant, input)
+            CommandOutput.show(view.json, as: ["Account \(account) is suspended: \(reason)"], isJSON: json)
         }
     }
 
@@ -50,6 +52,8 @@ extension TenantCommand {
 
         @Argument(help: "The account ID.")
         var account: String
+        @Flag(help: "Print the response as JSON.")
+        var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws { try AccountID.argument(account) }
@@ -57,8 +61,9 @@ extension TenantCommand {
         func cells(in group: LocalGroup) throws -> [GroupCell] { [try group.host(of: account)] }
 
         func run() async throws {
-            let isChanged: Bool = try node.client().call(\.resumeTenant, .with { $0.account = account }).changed
-            print("Account \(account) is \(isChanged ? "resumed" : "not suspended").")
+            let view: TenantChangeView = try node.client().call(\.resumeTenant, .with { $0.account = account })
+            let line: String = "Account \(account) is \(view.changed ? "resumed" : "not suspended")."
+            CommandOutput.show(view.json, as: [line], isJSON: json)
         }
     }
 }

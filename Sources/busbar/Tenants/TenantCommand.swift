@@ -9,7 +9,7 @@ struct TenantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "tenant",
         abstract: "Add, list, limit and remove tenants.",
-        discussion: "A tenant is an account of the identity file. The node uses a change at once, without a restart.",
+        discussion: "A tenant is an account. A change is in force when the command returns.",
         subcommands: [
             Add.self, Remove.self, List.self, Quotas.self, Suspend.self, Resume.self, Grant.self, Grants.self,
             Usage.self,
@@ -34,18 +34,51 @@ struct TenantCommand: AsyncParsableCommand {
         var yes = false
         @Flag(help: "Also delete all its data for good. The account may have been removed earlier.")
         var purge: Bool = false
+        @Flag(help: "Print the result as JSON.")
+        var json: Bool = false
 
         func run() async throws {
             let account = try AccountID.argument(account)
-            if let client = try node.remoteClient() { return try await remove(account, through: client) }
-            let files = try node.files()
-            try node.checkCanSubmit(files)
-            if purge { return try await removeAndPurge(account, files) }
-            let tenant = try files.removable(account)
-            let view = try node.client(files)?.ifAvailable(\.account, account)
-            try confirm(account, TenantCommand.warning(tenant, view))
-            try files.remove(account)
-            try node.apply(files, [account], isHosted: false)
+            let place: IdentityPlace = try node.place()
+            if case .running(let client, _) = place {
+                try await remove(account, through: client)
+            } else if case .stopped(let files) = place {
+                try remove(account, from: files)
+            }
+            CommandOutput.show(
+                ["account": .string(account.description), "isPurged": .bool(purge)],
+                as: [],
+                isJSON: json
+            )
+        }
+
+        private func remove(_ account: AccountID, through client: AdminClient) async throws {
+            let remove: () throws -> Void = {
+                _ = try client.callUntilDecided(\.removeTenant, .with { $0.account = account.description })
+                TenantCommand.say("")
+                TenantCommand.say("The cell does not host account \(account) any more.")
+            }
+            if purge {
+                let tenants: [TenantView] = try client.callUntilDecided(\.tenants, NoInput()).tenants
+                let isListed: Bool = tenants.contains { $0.account == account.description }
+                // Data that an account has left here is purged also if another cell hosts it now.
+                return try await deleteData(of: account, isListed: isListed, client) { if isListed { try remove() } }
+            }
+            let tenant: TenantFiles.Tenant = try TenantFiles.Tenant(client.callUntilDecided(\.tenant, account))
+            try confirm(account, TenantCommand.warning(tenant, client.call(\.account, account)))
+            try remove()
+        }
+
+        private func remove(_ account: AccountID, from files: TenantFiles) throws {
+            guard !purge else {
+                throw AdminClient.Failure(
+                    description: "--purge needs a running node and its admin address. Nothing was changed."
+                )
+            }
+            try IdentityPlace.requireStoppedCell(files)
+            try confirm(account, TenantCommand.warning(files.book().removable(account), nil))
+            _ = try files.apply(TenantChange(account, .remove))
+            IdentityPlace.sayQueued(files)
         }
 
         /// Shows the consequences, and ends the command unless the operator accepts them.
@@ -92,7 +125,7 @@ struct TenantCommand: AsyncParsableCommand {
         static let scope: CommandScope = .group
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the accounts of the node's files, and whether the node hosts them.",
+            abstract: "List the tenants, and whether the cell hosts them.",
             discussion: scope.help()
         )
 
@@ -101,25 +134,25 @@ struct TenantCommand: AsyncParsableCommand {
         var json = false
 
         func run() async throws {
-            let tenants: [TenantFiles.Tenant]
-            let standing: Standing?
-            if let client = try node.remoteClient() {
-                let views: [TenantView] = try client.call(\.tenants).tenants
-                tenants = try views.map { try TenantFiles.Tenant($0) }
-                standing = Standing(hosted: Set(views.filter(\.isHosted).map(\.account)), views: views)
-            } else {
-                let files: TenantFiles = try node.files()
-                let client: AdminClient? = try node.client(files)
-                do { standing = try client.map { try Standing(asking: $0) } } catch is AdminClient.Failure {
-                    standing = nil
-                }
-                tenants = try files.tenants()
-            }
+            let (tenants, standing) = try Self.read(node.place())
             guard !json else {
                 let values = tenants.map { JSONValue.object(TenantCommand.json($0, standing)) }
                 return print(JSONValue.object(["tenants": .array(values)]).text)
             }
             for line in TenantCommand.table(tenants, standing) { print(line) }
+        }
+
+        /// The tenants of a cell that does not respond come from the node's files, without a standing.
+        static func read(_ place: IdentityPlace) throws -> (tenants: [TenantFiles.Tenant], standing: Standing?) {
+            guard case .running(let client, let configuration) = place else { return (try place.tenants(), nil) }
+            do {
+                let views: [TenantView] = try client.call(\.tenants).tenants
+                let standing: Standing = Standing(hosted: Set(views.filter(\.isHosted).map(\.account)), views: views)
+                return (try views.map { try TenantFiles.Tenant($0) }, standing)
+            } catch let failure as AdminClient.Failure where failure.isTemporary {
+                guard let configuration else { throw failure }
+                return (try TenantFiles(configuration).tenants(), nil)
+            }
         }
     }
 
@@ -131,11 +164,6 @@ struct TenantCommand: AsyncParsableCommand {
         init(hosted: Set<String>, views: [TenantView] = []) {
             self.hosted = hosted
             for view in views { suspensions[view.account] = view.suspension }
-        }
-
-        init(asking client: AdminClient) throws {
-            let hosted: Set<String> = Set(try client.call(\.accounts).accounts)
-            self.init(hosted: hosted, views: try client.call(\.tenants).tenants)
         }
     }
 

@@ -59,38 +59,22 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
         configuration.admin.flatMap { $0.localURL(isSecure: $0.tls != nil) }
     }
 
-    /// Checks that the node can submit a change: a standby needs a leader whose state its identity file follows.
-    ///
-    /// - Throws: a failure that names the machine for the command.
-    func checkCanSubmit(_ files: TenantFiles) throws {
-        // Fails before any file is changed if the node does not accept the credentials.
-        if files.configuration.cellMembers == nil { _ = try client(files)?.ifAvailable(\.accounts) }
-        guard files.configuration.cellMembers != nil, let view = try awaitLeader(files), view.role == .standby
-        else { return }
-        if view.active != nil, try followsCell(files) { return }
-        let place = view.active.map { "on the machine of the leader, \($0)" } ?? "when the cell has a leader"
-        throw AdminClient.Failure(
-            description: "\(files.configuration.node) stands by. Run the command \(place). Nothing was changed."
-        )
-    }
-
-    /// The member's view of its cell, after a handover or an election that is in progress; nil if it does not respond.
-    private func awaitLeader(_ files: TenantFiles) throws -> CellView? {
-        let deadline: ContinuousClock.Instant = .now + .seconds(5)
-        while let view: CellView = try client(files)?.ifAvailable(\.cell) {
-            guard view.role == .standby, view.active == nil, .now < deadline else { return view }
-            usleep(100_000)
+    /// The running cell if its node accepts connections, and otherwise the files of the stopped node.
+    func place() throws -> IdentityPlace {
+        if let client = try remoteClient() { return .running(client, configuration: nil) }
+        let path: String = try TenantFiles.path(config)
+        // Reading the files again reports why they name no admin address, if that is a mistake.
+        if let node = try? LocalNode(file: path), let address = admin ?? node.url {
+            var client: AdminClient = try credentials.client(address, node: node)
+            client.scope = .cell
+            if client.isListening { return .running(client, configuration: path) }
         }
-        return nil
+        return .stopped(try TenantFiles(path))
     }
 
-    /// A second copy of an account would get its calls and events, but has none of its resources.
     func checkNoOtherCellHosts(_ accounts: [AccountID], _ files: TenantFiles) throws {
         func refusal(_ cell: String, _ account: AccountID) -> AdminClient.Failure {
-            AdminClient.Failure(
-                description: "Cell \(cell) hosts account \(account). Move it with `busbar account move` there, or "
-                    + "give --force if that cell has lost it for good. Nothing was changed."
-            )
+            AdminClient.Failure(description: TenantFiles.refusal(of: account, hostedBy: cell))
         }
         let client: AdminClient? = try client(files)
         var left: ArraySlice<AccountID> = accounts[...]
@@ -115,45 +99,7 @@ struct TenantNodeOptions: ParsableArguments, NodeOptions {
         )
     }
 
-    /// Whether a standby has the cell's state. In a new cell, it gets it a moment after the election.
-    private func followsCell(_ files: TenantFiles) throws -> Bool {
-        let deadline = ContinuousClock.now + .seconds(10)
-        while .now < deadline, let state = try client(files)?.ifAvailable(\.cellState),
-            state.node == files.configuration.node
-        {
-            if state.revision != nil { return true }
-            usleep(100_000)
-        }
-        return false
-    }
-
     static func subject(_ accounts: [AccountID]) -> String {
         accounts.count == 1 ? "account \(accounts[0])" : "these \(accounts.count) accounts"
-    }
-
-    /// Makes the node read its files again, and checks whether it hosts accounts. If the node does not run, it uses the change
-    /// when it starts.
-    func apply(_ files: TenantFiles, _ accounts: [AccountID], isHosted: Bool) throws {
-        let subject: String = Self.subject(accounts)
-        let change = isHosted ? "hosts \(subject)" : "does not host \(subject) any more"
-        guard let client = try client(files), try client.ifAvailable(\.accounts) != nil else {
-            let place = admin ?? Self.address(of: files.configuration) ?? "its admin address"
-            TenantCommand.say("")
-            TenantCommand.say("The node does not respond at \(place). It \(change) after its next start or reload.")
-            return
-        }
-        let refusals = try client.call(\.reload, .with { _ in }).lines.filter { $0.hasPrefix("refused: ") }
-        guard try accounts.allSatisfy({ try client.call(\.account, $0).isHosted == isHosted }) else {
-            throw TenantFiles.Failure(
-                description: "\(files.identities.file) is changed, but the node did not take the change:\n"
-                    + refusals.map(TerminalText.escaped).joined(separator: "\n")
-            )
-        }
-        TenantCommand.say("")
-        let holder: String = files.configuration.cellMembers == nil ? "The node" : "The cell"
-        TenantCommand.say(
-            "\(files.configuration.group == nil ? holder : "Cell \(files.configuration.cell)") \(change)."
-        )
-        for refusal in refusals where refusal.contains(ReloadReport.notShared) { TenantCommand.say(refusal) }
     }
 }

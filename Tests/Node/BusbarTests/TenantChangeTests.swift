@@ -59,28 +59,26 @@ import Testing
         let first = try add(shop, token: token)
         let key = try #require(first.key)
         #expect(first.isChanged && first.tenant?.quotas == ["queues": 5] && key.secret.utf8.count == 40)
-        let stored = try TextFile.read(files.identities.file)
+        let stored = try CanonicalJSON.encode(files.book().file)
         #expect(!stored.contains(token) && !stored.contains(key.secret))
         let again = try add(shop, token: token, queues: 6)
         #expect(!again.isChanged && again.key?.id == key.id && again.key?.secret == key.secret)
         #expect(again.warnings == ["The account exists with other quotas, which are kept."])
         #expect(failure { try add(shop, token: token + "2") }.contains("no active key of this client token"))
         #expect(failure { try add(shop, name: "store", token: token) }.contains("another name or organization"))
-        #expect(try TextFile.read(files.identities.file) == stored)
+        #expect(try CanonicalJSON.encode(files.book().file) == stored)
     }
 
     @Test func aTokenOpensOnlyItsOwnActiveKeyAlsoAfterAMove() throws {
         let key = try #require(try add(shop, token: token).key)
-        let exported = try files.exported(shop)
-        try files.remove(shop)
-        try files.take(exported, of: shop)
+        let exported = try files.book().exported(shop)
+        try files.edit { $0.release(shop) }
+        try files.edit { try $0.take(exported, of: shop) }
         #expect(try add(shop, token: token).key?.secret == key.secret)
-        try IdentityFile.edit(files.identities.file) {
-            try $0.changeKey(key.id, isActive: false)
-            _ = try $0.createKey(for: .init(shop.description), sealing: files.sealingKey())
-        }
+        _ = try files.apply(.changeKey(id: key.id, .deactivate))
+        _ = try files.apply(.createKey(.init(shop.description), clientToken: nil))
         #expect(failure { try add(shop, token: token) }.contains("no active key of this client token"))
-        try files.remove(shop)
+        _ = try files.apply(TenantChange(shop, .remove))
         #expect(try add(shop, token: token).key?.secret != key.secret)
     }
 
@@ -90,21 +88,19 @@ import Testing
         #expect(failure { try add(other, token: token) } == taken)
         // As in version 0.3.0.
         #expect(try files.add([.init(account: other, name: "shop")], organization: nil).count == 1)
-        try files.remove(other)
+        _ = try files.apply(TenantChange(other, .remove))
         #expect(try files.apply(TenantChange(shop, .remove)).isChanged)
         #expect(try !files.apply(TenantChange(shop, .remove)).isChanged)
         #expect(try add(other, token: token).tenant?.name == "shop")
     }
 
-    @Test func quotasChangeOneByOneAndTheConfigurationKeepsItsAccounts() throws {
+    @Test func quotasChangeOneByOne() throws {
         _ = try add(shop, token: token)
         let calls = TenantChange.Action.setQuotas([.init(name: "callsPerSecond", value: 9)])
         #expect(try files.apply(TenantChange(shop, calls)).tenant?.quotas == ["queues": 5, "callsPerSecond": 9])
         #expect(try !files.apply(TenantChange(shop, calls)).isChanged)
         let general = TenantChange(shop, .setQuotas([.init(name: "queues", value: nil)]))
         #expect(try files.apply(general).tenant?.quotas == ["callsPerSecond": 9])
-        #expect(failure { try files.apply(TenantChange(declared, calls)) }.contains("set its quotas there"))
-        #expect(failure { try files.apply(TenantChange(declared, .remove)) }.contains("remove it there"))
         #expect(failure { try add(declared, name: nil, token: token) }.contains("declares account"))
         #expect(try files.book().tenant(declared)?.quotas == ["queues": 3])
     }

@@ -57,23 +57,23 @@ import Testing
         }
     }
 
-    @Test func aTenantIsAddedWithItsKeyAndTheNodeReadsIt() throws {
+    @Test func aTenantIsAddedWithItsKey() throws {
         let files = try open(identities + Self.peers("node"))
         let organization = IdentityFile.Organization(id: "o-1", paths: ["o-1/r-1/"])
         let key = try files.add([.init(account: account(), name: "shop")], organization: organization)[0]
-        let configuration = try ConfigurationFile.load(path("main.yaml"))
-        let tenant = try #require(configuration.accounts.first)
-        #expect(configuration.accounts.count == 1)
+        var problems: [String] = []
+        let accounts = try files.book().file.accounts(sealing: files.sealingKey(), problems: &problems)
+        let tenant = try #require(accounts.first)
+        #expect(accounts.count == 1 && problems.isEmpty)
         #expect(tenant.keys.map(\.id) == [key.id] && tenant.keys.map(\.secret) == [key.secret])
         #expect(tenant.organizationID == "o-1" && tenant.organizationPaths == ["o-1/r-1/"])
-        let modes = try ["identities.json", "identities.key"].map {
-            try FileManager.default.attributesOfItem(atPath: path($0))[.posixPermissions] as? Int
-        }
-        #expect(modes == [0o600, 0o600])
+        #expect(
+            try FileManager.default.attributesOfItem(atPath: path("identities.key"))[.posixPermissions] as? Int == 0o600
+        )
         #expect(try files.book().nameMissing(for: "o-1", of: account()) == "o-1.organization.busbar.local")
         let again = failure { _ = try files.add([.init(account: account(), name: nil)], organization: nil) }
-        #expect(again.contains("contains account 222233334444 already"), "\(again)")
-        #expect(try IdentityFile.load(path("identities.json")).accounts.map(\.name) == ["shop"])
+        #expect(again.contains("account 222233334444 exists already"), "\(again)")
+        #expect(try files.tenants().map(\.name) == ["shop"])
     }
 
     /// People start the node of the package before it has an account.
@@ -110,13 +110,13 @@ import Testing
         let declared = failure {
             _ = try files.add([.init(account: account("111122223333"), name: nil)], organization: nil)
         }
-        #expect(declared.hasSuffix("declares account 111122223333 already"), "\(declared)")
+        #expect(declared == "account 111122223333 exists already", "\(declared)")
         _ = failure { _ = try open(own) }
         #expect(try ConfigurationFile.check(path("main.yaml")).problems == [])
         #expect(failure { _ = try TenantFiles("/none.yaml") }.contains("--config names"))
     }
 
-    @Test func tenantsOfBothFilesAreListedAndOnlyThoseOfTheIdentityFileRemoved() throws {
+    @Test func tenantsOfBothFilesAreListedAndRemoved() throws {
         let own = "accounts: [{id: \"111122223333\", keys: [{id: AKIAOWN, secret: 0123456789abcdef}]}]\n"
         let files = try open(own + identities)
         _ = try files.add([.init(account: account(), name: "shop")], organization: .init(id: "o-1", paths: []))
@@ -127,15 +127,14 @@ import Testing
                 "222233334444  shop  o-1           1     0      0      not hosted",
             ]
         )
-        #expect(failure { _ = try files.removable(account("111122223333")) }.contains("remove it there"))
-        #expect(failure { _ = try files.removable(account("333344445555")) }.contains("there is no tenant"))
-        let tenant = try files.removable(account())
+        #expect(failure { _ = try files.book().removable(account("333344445555")) }.contains("there is no tenant"))
+        let tenant = try files.book().removable(account())
         let view = try AccountView(json: ["buses": 2, "rules": 1, "queues": 0])
         let warning = TenantCommand.warning(tenant, view)
         #expect(warning.first == "This removes account 222233334444 (shop) from the node:")
         #expect(warning.contains { $0.hasPrefix("- 1 access key, 0 users and 0 roles are deleted.") }, "\(warning)")
         #expect(warning.contains { $0.hasPrefix("- 2 buses, 1 rule and 0 queues stay in the store") }, "\(warning)")
-        try files.remove(account())
+        _ = try files.apply(TenantChange(account(), .remove))
         #expect(try files.tenants().map(\.account.description) == ["111122223333"])
     }
 
@@ -143,20 +142,22 @@ import Testing
     @Test func anAccountOfAnotherCellBringsNoKeyThatIsHereAlready() throws {
         let files = try open(identities)
         let key = try files.add([.init(account: account(), name: nil)], organization: nil)[0]
-        let text = String(decoding: try files.exported(account()), as: UTF8.self)
+        let text = String(decoding: try files.book().exported(account()), as: UTF8.self)
         let copy = text.replacing("222233334444", with: "333344445555")
-        let refusal = failure { try files.take(Array(copy.utf8), of: account("333344445555")) }
+        let refusal = failure { try files.edit { try $0.take(Array(copy.utf8), of: account("333344445555")) } }
         #expect(refusal.contains("has the access key \(key.id) too"), "\(refusal)")
         #expect(try files.tenants().map(\.account.description) == ["222233334444"])
-        try files.take(Array(copy.replacing(key.id, with: "AKIAOTHER").utf8), of: account("333344445555"))
-        try files.take(Array(text.utf8), of: account())
+        try files.edit {
+            try $0.take(Array(copy.replacing(key.id, with: "AKIAOTHER").utf8), of: account("333344445555"))
+        }
+        try files.edit { try $0.take(Array(text.utf8), of: account()) }
         #expect(try ConfigurationFile.load(path("main.yaml")).accounts.count == 2)
     }
 
     @Test func theOnlyAccountStays() throws {
         let files = try open(identities)
         _ = try files.add([.init(account: account(), name: nil)], organization: nil)
-        #expect(failure { _ = try files.removable(account()) }.contains("the only account"))
+        #expect(failure { _ = try files.book().removable(account()) }.contains("the only account"))
     }
 
     @Test func theOnlyConfigurationOfAFolderIsFound() throws {

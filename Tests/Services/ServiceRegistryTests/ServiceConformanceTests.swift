@@ -36,7 +36,8 @@ import Testing
             try #require(throws: (any Error).self) { try node.write("x", at: "x") }
             try TestClient(account, at: node).suspend()
             try node.purge(account)
-            #expect(try node.rows(of: account) == [])
+            let remaining = try node.rows(of: account)
+            #expect(remaining == [])
         }
     }
 

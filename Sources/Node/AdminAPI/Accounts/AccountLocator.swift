@@ -46,11 +46,14 @@ final class AccountLocator {
     }
 
     /// Whether the certificate of this node covers an account.
-    func isCovered(_ account: AccountID) -> Bool {
+    func isCovered(_ account: AccountID) -> Bool { firstUncovered([account]) == nil }
+
+    func firstUncovered(_ accounts: [AccountID]) -> AccountID? {
         guard let own = cluster?.certificates.ownChain.first, let domain = configuration.cluster?.trustDomain else {
-            return false
+            return accounts.first
         }
-        return AccountScope(own.identity, trustDomain: domain).covers(account)
+        let scope: AccountScope = AccountScope(own.identity, trustDomain: domain)
+        return accounts.first { !scope.covers($0) }
     }
 
     /// Completes with the other cell that has the account or has last had it; nil if there is none.

@@ -4,14 +4,13 @@ import IAM
 import Router
 import SansIO
 
-/// `GET /iam/ACCOUNT` lists what a tenant has created through IAM, and `POST /iam/keys` changes one of its keys.
+/// `GET /iam/ACCOUNT` lists what a tenant has created through IAM.
 struct IAMEndpoints {
     let node: AssembledNode
     var router: EventRouter { node.router }
 
     func serve(_ routes: AdminDispatcher) {
         routes.serve(\.identities, list)
-        routes.serve(\.changeKey, changeKey)
     }
 
     private func list(_ text: String, _ reply: AdminReply<IdentitiesView>) throws {
@@ -35,24 +34,6 @@ struct IAMEndpoints {
         } then: {
             let placeholders = store.placeholders.remaining(in: account).map { JSONValue(texts: $0.sorted()) }
             reply.send(IdentitiesView(identities: identities, placeholderRoles: placeholders ?? "any"))
-        }
-    }
-
-    private func changeKey(_ input: KeyInput, _ reply: AdminReply<KeyView>) throws {
-        try AccountEndpoints.requireServing(router)
-        let (id, action) = (input.id, input.action)
-        guard ["activate", "deactivate", "delete"].contains(action) else { return reply.refuse(KeyInput.usage) }
-        let (store, unknown) = (node.iam, "no tenant of this cell has created the key \(id)")
-        guard let account = AccessKeyID.account(of: id) else { return reply.refuse(unknown, status: 404) }
-        store.change(account) { change throws(IAMError) in
-            guard var key = store.key(id, in: account) else { throw IAMError(.noSuchEntity, unknown) }
-            key.status = action == "activate" ? .active : .blocked
-            if action == "delete" { try change.delete(key) } else { try change.save(key) }
-        } completion: { result in
-            switch result {
-            case .success: reply.send(KeyView(account: account.description))
-            case .failure(let error): reply.refuse(error.message, status: error.code == .noSuchEntity ? 404 : 409)
-            }
         }
     }
 }

@@ -11,18 +11,23 @@ import SansIO
 /// `GET /load`, which `busbar cluster balance` asks. Belongs to the shard.
 package struct LoadEndpoint {
     package let cluster: ClusterNode
-    package let file: String?
+    let tenants: TenantEndpoints
     package let side: SideWork
     package let members: () -> [AdvertisedMember]
     let epoch: String = UUID().uuidString
 
-    package init(cluster: ClusterNode, file: String?, side: SideWork, members: @escaping () -> [AdvertisedMember]) {
-        (self.cluster, self.file, self.side) = (cluster, file, side)
+    package init(
+        cluster: ClusterNode,
+        tenants: TenantEndpoints,
+        side: SideWork,
+        members: @escaping () -> [AdvertisedMember]
+    ) {
+        (self.cluster, self.tenants, self.side) = (cluster, tenants, side)
         self.members = members
     }
 
     package func answer(_: NoInput, _ reply: AdminReply<CellLoad>) {
-        guard cluster.configuration.role == .core, let file else {
+        guard cluster.configuration.role == .core else {
             return reply.refuse("the accounts of an edge are not balanced", status: 409)
         }
         let (router, members) = (cluster.router, members())
@@ -45,25 +50,33 @@ package struct LoadEndpoint {
                 return account
             }
         )
-        reply.send(on: side) { [books = router.books] in Self.complete(load, books: books, file: file) }
+        tenants.readTenants { [side] book in
+            reply.send(on: side) { [books = router.books] in Self.complete(load, books: books, tenants: book) }
+        }
     }
 
-    /// Adds the counters of the buses, and what the files say about the accounts.
-    private static func complete(_ partial: CellLoad, books: [BusAddress: BusBook], file: String) -> CellLoad {
+    /// Adds the counters of the buses, and which accounts can move.
+    private static func complete(
+        _ partial: CellLoad,
+        books: [BusAddress: BusBook],
+        tenants: Result<TenantBook, any Error>
+    ) -> CellLoad {
         var load = partial
         let events = Dictionary(
             books.map { ("\($0.key.account)", $0.value.accepted + $0.value.created) },
             uniquingKeysWith: +
         )
         var movable: [String: IdentityFile.Organization?] = [:]
-        do { movable = try TenantFiles(file).movableAccounts() } catch { load.obstacle = "\(error)" }
+        do { movable = try tenants.get().movableAccounts } catch {
+            load.obstacle = (error as? AdminRefusal)?.text ?? "\(error)"
+        }
         load.accounts = partial.accounts.sorted { $0.id < $1.id }.map { found in
             var account = found
             account.operations += events[account.id] ?? 0
             if let organization = movable[account.id] {
                 (account.organization, account.organizationPaths) = (organization?.id, organization?.paths ?? [])
             } else {
-                account.obstacle = "only accounts of the identity file can move"
+                account.obstacle = "accounts of the configuration cannot move"
             }
             return account
         }

@@ -46,15 +46,6 @@ package struct IdentitiesView: AdminView {
     package var placeholderRoles: JSONValue
 }
 
-package struct KeyInput: AdminBody {
-    package static let usage: String = "the JSON body needs an id and an action: activate, deactivate or delete"
-    package var id, action: String
-}
-
-package struct KeyView: AdminView {
-    package var account: String
-}
-
 package struct MoveInput: AdminBody {
     package static let usage: String = usage(#"{"account": ACCOUNT, "to": CELL}"#)
     package var account: String

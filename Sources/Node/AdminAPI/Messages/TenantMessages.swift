@@ -87,16 +87,25 @@ package struct AddTenantInput: AdminBody {
     /// Lets a removed account leave the organization whose guardrails bind it.
     package var noOrganization: Bool?
 
-    func addition() throws -> TenantChange.Addition {
-        func isWord(_ text: String, _ lengths: ClosedRange<Int>) -> Bool {
-            lengths.contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
-        }
+    private static func isWord(_ text: String, _ lengths: ClosedRange<Int>) -> Bool {
+        lengths.contains(text.utf8.count) && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+    }
+
+    static func check(clientToken: String) throws {
         guard isWord(clientToken, 16...128) else {
             throw AdminRefusal("a client token is 16 to 128 ASCII characters without spaces, such as a random UUID")
         }
+    }
+
+    static func check(name: String?) throws {
         guard name.map(TenantChange.isName) != false else {
             throw AdminRefusal("a name is 1 to 64 letters, digits, '-' and '_'")
         }
+    }
+
+    func addition() throws -> TenantChange.Addition {
+        try Self.check(clientToken: clientToken)
+        try Self.check(name: name)
         guard organization == nil || noOrganization != true else {
             throw AdminRefusal("'organization' and 'noOrganization' exclude each other")
         }
@@ -105,7 +114,7 @@ package struct AddTenantInput: AdminBody {
         }
         let paths: [String] = organizationPaths ?? []
         let isWithin: (String) -> Bool = { path in organization.map { path.hasPrefix($0 + "/") } ?? false }
-        guard paths.count <= 16, paths.allSatisfy({ isWord($0, 1...1_024) && isWithin($0) }) else {
+        guard paths.count <= 16, paths.allSatisfy({ Self.isWord($0, 1...1_024) && isWithin($0) }) else {
             throw AdminRefusal("an account has up to 16 paths, which begin with its organization: o-a1b2c3/r-1/ou-1/")
         }
         return TenantChange.Addition(
@@ -128,7 +137,7 @@ package struct TenantView: AdminView {
     package var name: String?
     package var organization: String?
     package var organizationPaths: [String]
-    /// The numbers in the configuration and the identity file, without what the tenant has created through IAM.
+    /// The numbers without what the tenant has created through IAM.
     package var keys: Int
     package var users: Int
     package var roles: Int

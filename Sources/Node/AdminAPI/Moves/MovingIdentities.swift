@@ -1,78 +1,82 @@
 import AccountMigration
 import EventModel
-import Foundation
 import NIOCore
-import NIOPosix
 import NodeSettings
+import NodeSupport
 import ServiceKit
 
-/// Takes the users, roles and access keys of accounts that move out of the identity file, and puts them there.
-///
-/// It belongs to the shard, and works with files beside it.
+/// Gives the users, roles and access keys of accounts to other cells, and takes those that come. Belongs to the shard.
 package final class MovingIdentities: IdentityKeeper {
-    private let file: String
-    private let eventLoop: any EventLoop
-    private let reloads: ReloadEndpoint
+    private typealias Completion<Value> = (Result<Value, any Error>) -> Void
 
-    /// - Parameters:
-    ///   - file: the configuration file of the node.
-    ///   - eventLoop: the shard.
-    ///   - reloads: lets the node read its files again.
-    package init(file: String, eventLoop: any EventLoop, reloads: ReloadEndpoint) {
-        self.file = file
-        self.eventLoop = eventLoop
-        self.reloads = reloads
-    }
+    /// Set when the admin API exists.
+    package weak var tenants: TenantEndpoints?
+    private let side: SideWork
 
-    private func run<Value: Sendable>(
-        _ work: @escaping @Sendable (TenantFiles) throws -> Value,
-        completion: @escaping (Result<Value, MoveFault>) -> Void
-    ) {
-        let file = file
-        NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) { try work(TenantFiles(file)) }
-            .assumeIsolated().whenComplete { completion($0.mapError { MoveFault("\($0)") }) }
-    }
+    private static let author: String = "a move"
+
+    package init(side: SideWork) { self.side = side }
 
     package func check(_ account: AccountID, isLeaving: Bool, completion: @escaping (String?) -> Void) {
-        run({ files in
-            if isLeaving { try files.checkDeparture(of: account) } else { try files.checkArrival(of: account) }
-            try files.checkWriting()
-        }) { completion($0.fault) }
+        inspect { book in
+            if isLeaving { try book.checkDeparture(of: account) } else { try book.checkArrival(of: account) }
+        } completion: {
+            completion($0.fault)
+        }
     }
 
     package func read(_ account: AccountID, completion: @escaping (Result<[UInt8], MoveFault>) -> Void) {
-        run({ try $0.exported(account) }, completion: completion)
+        inspect({ try $0.exported(account) }, completion: completion)
     }
 
     package func add(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
-        run({ try $0.take(identities, of: account) }) { [self] in finish($0, completion) }
+        change({ try $0.take(identities, of: account) }, completion: completion)
     }
 
     package func withdraw(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
-        run({ try $0.withdraw(identities, of: account) }) { [self] in finish($0, completion) }
+        change({ try $0.withdraw(identities, of: account) }, completion: completion)
     }
 
     package func remove(_ account: AccountID, completion: @escaping (String?) -> Void) {
-        run({ try $0.removeIfPresent(account) }) { [self] in finish($0, completion) }
+        change({ $0.release(account) }, completion: completion)
     }
 
-    /// Lets the node use what the file says now.
-    private func finish(
-        _ result: Result<Void, MoveFault>,
-        tries: Int = 10,
-        _ completion: @escaping (String?) -> Void
+    private func inspect<Value: Sendable>(
+        _ body: @escaping @Sendable (TenantBook) throws -> Value,
+        completion: @escaping (Result<Value, MoveFault>) -> Void
     ) {
-        if let fault = result.fault { return completion(fault) }
-        // In a cell, the move goes on only when a failover would keep the change.
-        let reloaded = { (report: ReloadReport) in
-            completion(report.refused.first { $0.reason.hasPrefix(ReloadReport.notShared) }?.reason)
+        withKeeper(completion: completion) { [side] keeper, end in
+            keeper.readTenants { book in side.run({ Result { try body(book.get()) } }, then: end) }
         }
-        if let start = reloads.start, start(reloaded) { return }
-        guard tries > 1 else { return completion("the node cannot read its files again now") }
-        // Reloads begin a moment after the node.
-        eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) { [self] in
-            finish(result, tries: tries - 1, completion)
+    }
+
+    private func change(
+        _ body: @escaping @Sendable (inout TenantBook) throws -> Void,
+        completion: @escaping (String?) -> Void
+    ) {
+        withKeeper(completion: { completion($0.fault) }) { (keeper, end: @escaping Completion<Void>) in
+            keeper.change(by: Self.author, body, completion: end)
         }
+    }
+
+    /// The keeper begins a moment after the node, and may be busy.
+    private func withKeeper<Value>(
+        tries: Int = 10,
+        completion: @escaping (Result<Value, MoveFault>) -> Void,
+        _ call: @escaping (any TenantKeeper, @escaping Completion<Value>) -> Void
+    ) {
+        let end: Completion<Value> = { [self] result in
+            guard case .failure(let refusal as AdminRefusal) = result, refusal.status == 503, tries > 1 else {
+                return completion(result.mapError { MoveFault(($0 as? AdminRefusal)?.text ?? "\($0)") })
+            }
+            side.eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) { [self] in
+                withKeeper(tries: tries - 1, completion: completion, call)
+            }
+        }
+        guard let keeper = tenants?.keeper else {
+            return end(.failure(AdminRefusal("the node is starting", status: 503)))
+        }
+        call(keeper, end)
     }
 }
 

@@ -81,6 +81,9 @@ package final class AdminReply<Output: AdminOutput> {
     /// The admin user; nil without authentication.
     package var user: String? { head.header(AdminGate.userHeader) }
 
+    /// The user, as the history of changes names it.
+    package var author: String { user.map { "user \($0)" } ?? "an unauthenticated operator" }
+
     package func send(_ output: Output) { finish.take()?(output.response, output) }
 
     /// Makes and encodes a large response beside the shard.

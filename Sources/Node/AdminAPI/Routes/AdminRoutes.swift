@@ -36,7 +36,7 @@ package struct AdminRoutes: Sendable {
     package let settings: Route<String, SettingsView> =
         .init("GET /config/settings/NAME", .operator, audit: .never, summary: "Get the shared settings that are set")
     package let settingsHistory: Page<SettingsHistoryView> =
-        .init("GET /config/history", .operator, audit: .never, summary: "List the changes of the shared settings")
+        .init("GET /config/history", .operator, audit: .never, summary: "List the changes of settings and identities")
     package let setSetting: Route<SetInput, SettingsChangeView> =
         .init("POST /config/set", .operator, audit: .init(hide: { $0.hideSecrets() }), summary: "Set a shared setting")
     package let unsetSetting: Route<UnsetInput, SettingsChangeView> =
@@ -77,6 +77,14 @@ package struct AdminRoutes: Sendable {
         audit: .init(hide: { $0.clientToken = "" }),
         summary: "Add a tenant with its first access key"
     )
+    package let addTenants: Route<AddTenantsInput, AddedTenantsView> = .init(
+        "POST /tenants/batch",
+        .operator,
+        audit: .init(hide: { $0.clientToken = "" }),
+        summary: "Add several tenants with their first access keys"
+    )
+    package let putAccount: Route<PutAccountInput, IdentityChangeView> =
+        .init("POST /tenants/put", .operator, audit: .change, summary: "Create an account, or change the named fields")
     package let setQuotas: Route<QuotasInput, TenantChangeView> =
         .init("POST /tenants/quotas", .operator, audit: .change, summary: "Set or unset quotas of a tenant")
     package let suspendTenant: Route<SuspendInput, TenantChangeView> =
@@ -104,8 +112,23 @@ package struct AdminRoutes: Sendable {
     )
     package let identities: Route<String, IdentitiesView> =
         .init("GET /iam/ACCOUNT", .viewer, audit: .never, summary: "List the IAM identities that a tenant has created")
-    package let changeKey: Route<KeyInput, KeyView> =
-        .init("POST /iam/keys", .operator, audit: .change, summary: "Activate, deactivate or delete a tenant's IAM key")
+    package let keys: Route<IdentityQuery, KeysView> =
+        .init("GET /keys", .viewer, audit: .never, summary: "List all access keys, without their secrets")
+    package let createKey: Route<NewKeyInput, IdentityChangeView> =
+        .init("POST /keys", .operator, audit: .init(hide: { $0.clientToken = "" }), summary: "Create an access key")
+    package let changeKey: Route<KeyInput, IdentityChangeView> =
+        .init("POST /iam/keys", .operator, audit: .change, summary: "Activate, deactivate or delete any access key")
+    package let principals: Route<IdentityQuery, PrincipalsView> =
+        .init("GET /principals", .viewer, audit: .never, summary: "List all users and roles")
+    package let putPrincipal: Route<PutPrincipalInput, IdentityChangeView> =
+        .init(
+            "POST /principals/put",
+            .operator,
+            audit: .change,
+            summary: "Create a user or role, or change the named fields"
+        )
+    package let removePrincipal: Route<RemovePrincipalInput, IdentityChangeView> =
+        .init("POST /principals/remove", .operator, audit: .change, summary: "Remove a user or role with its keys")
     package let teams: Route<AccountID, TeamsView> =
         .init("GET /teams/ACCOUNT", .viewer, audit: .never, summary: "List who may sign in to an account")
     package let putTeam: Route<TeamInput, PutTeamView> =

@@ -4,6 +4,7 @@ import Enrollment
 import EventModel
 import NodeSettings
 import NodeSupport
+import PeerProtocol
 import Router
 import SansIO
 import StorePorts
@@ -20,11 +21,12 @@ package final class TenantEndpoints {
     /// The changes that wait for the keeper. The first one has it.
     private var waiting: [() -> Void] = []
     private var router: EventRouter { node.router }
+    private var admission: AccountAdmission {
+        AccountAdmission(node: node, locator: locator, configuration: configuration)
+    }
     private var region: String { configuration.regions.first ?? "us-east-1" }
 
     private static let maximumWaiting: Int = 256
-    /// How often the certificate is looked at after a grant, every 100 ms.
-    private static let certificateChecks: Int = 100
 
     init(node: AssembledNode, configuration: NodeConfiguration, locator: AccountLocator, side: SideWork) {
         self.node = node
@@ -34,6 +36,8 @@ package final class TenantEndpoints {
     }
 
     func serve(_ routes: AdminDispatcher) {
+        IdentityEndpoints(tenants: self, iam: TenantIdentities(store: node.iam), admission: admission, side: side)
+            .serve(routes)
         routes.serve(\.tenants) { [self] _, reply in list(reply) }
         routes.serve(\.tenant) { [self] account, reply in
             read(reply) { [self] book in
@@ -46,7 +50,7 @@ package final class TenantEndpoints {
             let change: TenantChange = TenantChange(try Self.id(input.account), .setQuotas(try input.quotas.changes()))
             read(reply) { [self] book in
                 guard book.tenant(change.account) != nil else { return refuseAbsent(change.account, reply) }
-                apply(change) { [self] result in
+                apply(change, by: reply.author) { [self] result in
                     if case .failure(let failure as IdentityFile.Failure) = result, failure.kind == .noTenant {
                         return refuseAbsent(change.account, reply)
                     }
@@ -57,7 +61,7 @@ package final class TenantEndpoints {
         routes.serve(\.removeTenant) { [self] input, reply in
             let account: AccountID = try Self.id(input.account)
             let remove: () -> Void = { [self] in
-                apply(TenantChange(account, .remove)) { result in
+                apply(TenantChange(account, .remove), by: reply.author) { result in
                     reply.conclude(result.map { TenantChangeView(changed: $0.isChanged) })
                 }
             }
@@ -111,7 +115,7 @@ package final class TenantEndpoints {
     }
 
     /// Takes the next step only if no other cell has a tenant that this one lacks.
-    private func confirmAbsence<Output>(
+    func confirmAbsence<Output>(
         of account: AccountID,
         _ reply: AdminReply<Output>,
         then step: @escaping () -> Void
@@ -122,7 +126,7 @@ package final class TenantEndpoints {
         }
     }
 
-    private func refuseAbsent<Output>(_ account: AccountID, _ reply: AdminReply<Output>) {
+    func refuseAbsent<Output>(_ account: AccountID, _ reply: AdminReply<Output>) {
         confirmAbsence(of: account, reply) { reply.refuse("there is no tenant \(account)", status: 404) }
     }
 
@@ -177,7 +181,9 @@ extension TenantEndpoints {
                 end()
             }
             readTenants { [self] book in
-                do { try add(account, addition, force: input.force, to: book.get(), completion: finish) } catch {
+                do {
+                    try add(account, addition, force: input.force, by: reply.author, to: book.get(), completion: finish)
+                } catch {
                     finish(.failure(error))
                 }
             }
@@ -189,6 +195,7 @@ extension TenantEndpoints {
         _ account: AccountID,
         _ addition: TenantChange.Addition,
         force: Bool?,
+        by author: String,
         to book: TenantBook,
         completion: @escaping AddCompletion
     ) throws {
@@ -204,7 +211,7 @@ extension TenantEndpoints {
         }
         guard isNew, locator.isEnrolled else {
             change.lacksGrant = locator.isEnrolled
-            return apply(change) { result in completion(result.map { Added(outcome: $0) }) }
+            return apply(change, by: author) { result in completion(result.map { Added(outcome: $0) }) }
         }
         guard let grants = locator.fleet?.plane.grants else { throw Self.starting }
         var claim: GrantRequest.Claim = GrantRequest.Claim()
@@ -215,7 +222,7 @@ extension TenantEndpoints {
         if let problem = claim.problem { throw AdminRefusal(problem) }
         grants.claim(claim) { [self, change] result in
             switch result {
-            case .success(let lagging): store(change, lagging: lagging, completion: completion)
+            case .success(let lagging): store(change, by: author, lagging: lagging, completion: completion)
             case .failure(let failure) where failure.isTemporary:
                 completion(.failure(AdminRefusal(failure.description, status: 503)))
             case .failure(let failure): explain(failure, of: account) { completion(.failure($0)) }
@@ -234,10 +241,15 @@ extension TenantEndpoints {
     }
 
     /// Adds an account that has its grant, once this node has the certificate.
-    private func store(_ change: TenantChange, lagging: [String], completion: @escaping AddCompletion) {
-        awaitCoverage(of: change.account, checks: Self.certificateChecks) { [self] coverage in
+    private func store(
+        _ change: TenantChange,
+        by author: String,
+        lagging: [String],
+        completion: @escaping AddCompletion
+    ) {
+        admission.awaitCoverage(of: [change.account]) { [self] coverage in
             if case .failure(let error) = coverage { return completion(.failure(error)) }
-            apply(change) { [self] result in
+            apply(change, by: author) { [self] result in
                 guard case .failure(let error) = result, (error as? AdminRefusal)?.status != 503 else {
                     return completion(result.map { Added(outcome: $0, lagging: lagging) })
                 }
@@ -257,21 +269,6 @@ extension TenantEndpoints {
                 let remark: String = failure.map { ". A grant for this request may stay for an hour: \($0)" } ?? ""
                 completion(AdminRefusal(text + remark, status: 409))
             }
-        }
-    }
-
-    private func awaitCoverage(
-        of account: AccountID,
-        checks: Int,
-        completion: @escaping (Result<Void, any Error>) -> Void
-    ) {
-        if locator.isCovered(account) { return completion(.success(())) }
-        guard checks > 0 else {
-            let text: String = "\(configuration.node) has not got its new certificate yet; repeat the request"
-            return completion(.failure(AdminRefusal(text, status: 503)))
-        }
-        _ = router.clock.schedule(after: .milliseconds(100), for: .node) { [self] in
-            awaitCoverage(of: account, checks: checks - 1, completion: completion)
         }
     }
 
@@ -311,41 +308,68 @@ extension TenantEndpoints {
         }
     }
 
-    private func read<Output>(_ reply: AdminReply<Output>, then step: @escaping (TenantBook) throws -> Void) {
+    func read<Output>(_ reply: AdminReply<Output>, then step: @escaping (TenantBook) throws -> Void) {
         readTenants(Self.next(reply, step))
     }
 
-    private func readTenants(_ completion: @escaping (Result<TenantBook, any Error>) -> Void) {
+    package func readTenants(_ completion: @escaping (Result<TenantBook, any Error>) -> Void) {
         do { try AccountEndpoints.requireServing(router) } catch { return completion(.failure(error)) }
         guard let keeper else { return completion(.failure(Self.starting)) }
         keeper.readTenants(completion: completion)
     }
 
-    /// Changes run one at a time, so that they occupy one thread and one place among the reloads.
-    private func apply(_ change: TenantChange, completion: @escaping (Result<TenantOutcome, any Error>) -> Void) {
+    private func apply(
+        _ change: TenantChange,
+        by author: String,
+        completion: @escaping (Result<TenantOutcome, any Error>) -> Void
+    ) {
+        do { try requireNoMove(change.account, status: 409) } catch { return completion(.failure(error)) }
+        let isCovered: Bool = locator.isCovered(change.account)
+        self.change(by: author) { book in
+            try book.apply(change) { _ in isCovered }
+        } completion: { [self] (result: Result<TenantOutcome, any Error>) in
+            // A move that has begun meanwhile may have copied the account without the change.
+            completion(
+                result.flatMap { outcome in Result { try requireNoMove(change.account, status: 503) }.map { outcome } }
+            )
+        }
+    }
+
+    /// Changes run one at a time, so that they occupy one thread.
+    func change<Value: Sendable>(
+        by author: String,
+        _ body: @escaping @Sendable (inout TenantBook) throws -> Value,
+        completion: @escaping (Result<Value, any Error>) -> Void
+    ) {
         guard let keeper else { return completion(.failure(Self.starting)) }
         guard waiting.count < Self.maximumWaiting else { return completion(.failure(Self.crowded)) }
-        do { try requireNoMove(change.account, status: 409) } catch { return completion(.failure(error)) }
-        let finish: (Result<TenantOutcome, any Error>) -> Void = { [self] result in
-            do {
-                let outcome: TenantOutcome = try result.get()
-                // A move that has begun meanwhile may have copied the account without the change.
-                try requireNoMove(change.account, status: 503)
-                completion(.success(outcome))
-            } catch let failure as IdentityFile.Failure where failure.kind == .temporary {
-                completion(.failure(AdminRefusal(failure.description, status: 503)))
-            } catch {
-                completion(.failure(error))
-            }
-        }
         waiting.append { [self] in
-            keeper.apply(change) { [self] result in
-                finish(result)
+            keeper.change(by: author, body) { [self] result in
+                if case .failure(let failure as IdentityFile.Failure) = result, failure.kind == .temporary {
+                    completion(.failure(AdminRefusal(failure.description, status: 503)))
+                } else {
+                    completion(result)
+                }
                 waiting.removeFirst()
                 waiting.first?()
             }
         }
         if waiting.count == 1 { waiting.first?() }
+    }
+
+    /// Throws while a move has stopped an account, because only its outcome tells which cell must take a change.
+    func requireSettled(_ account: AccountID) throws {
+        let moving: AdminRefusal = AdminRefusal(
+            "account \(account) is moving between cells; repeat the request",
+            status: 503
+        )
+        switch router.catalog.state.moves[account] {
+        case .departure(let state, let cell)? where state.phase == .leaving:
+            throw Elsewhere(account, GrantHolder(cell: String(cell.split(separator: "/").last ?? ""), isFormer: false))
+        case .departure?: throw moving
+        case .arrival(let state, _)? where !state.isCommitted: throw moving
+        case .arrival?, .purge?, nil: return
+        }
     }
 
     private func requireNoMove(_ account: AccountID, status: Int) throws {

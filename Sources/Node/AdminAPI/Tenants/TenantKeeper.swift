@@ -57,12 +57,7 @@ final class SingleNodeTenants: TenantKeeper {
         side.run {
             Result { () -> Written in
                 let files: TenantFiles = try TenantFiles(file)
-                do {
-                    return Written(outcome: try files.apply(change), identityFile: files.identities.file)
-                } catch {
-                    try files.checkWriting()
-                    throw error
-                }
+                return Written(outcome: try files.apply(change), identityFile: files.identities.file)
             }
         } then: { result in
             do {

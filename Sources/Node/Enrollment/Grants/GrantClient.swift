@@ -11,15 +11,16 @@ import ServiceKit
 
 /// Connects the ``GrantReporter`` with the accounts of this cell and their moves. Belongs to the leader's shard.
 package final class GrantClient: MoveGrantor {
+    package typealias TenantReader = (@escaping (Result<TenantBook, any Error>) -> Void) -> Void
+
     private weak var fleet: FleetNode?
     private weak var moves: AccountMoves?
-    /// The configuration file.
-    private let file: String?
+    private let readTenants: TenantReader
 
     private static let interval: Duration = .seconds(1)
 
-    package init(_ fleet: FleetNode, moves: AccountMoves, file: String?) {
-        (self.fleet, self.moves, self.file) = (fleet, moves, file)
+    package init(_ fleet: FleetNode, moves: AccountMoves, readTenants: @escaping TenantReader) {
+        (self.fleet, self.moves, self.readTenants) = (fleet, moves, readTenants)
         moves.grantor = self
         tick()
     }
@@ -37,13 +38,11 @@ package final class GrantClient: MoveGrantor {
         completion: @escaping (Result<[String]?, MoveFault>) -> Void
     ) {
         guard let fleet, cell.authority == fleet.cluster.identity.authority else { return completion(.success(nil)) }
-        fleet.side.run { [file] in
-            Result { try file.flatMap { try TenantFiles($0).movableAccounts()[account.description] ?? nil }?.id }
-        } then: { organization in
+        readTenants { book in
             do {
                 fleet.plane.grants.offer(
                     account,
-                    organization: try organization.get(),
+                    organization: try book.get().tenant(account)?.organization,
                     to: cell.cell,
                     isDryRun: isDryRun
                 ) {

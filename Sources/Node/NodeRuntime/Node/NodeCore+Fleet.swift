@@ -52,7 +52,7 @@ extension NodeCore {
         GroupEndpoints(fleet.plane).serve(admin.routes)
         admin.routes.serve(
             \.load,
-            LoadEndpoint(cluster: fleet.cluster, file: file, side: fleet.side, members: members).answer
+            LoadEndpoint(cluster: fleet.cluster, tenants: admin.tenants, side: fleet.side, members: members).answer
         )
         admin.fleet = fleet
         fleet.reporter?.selfCheck.storeRefusal = { [store] in
@@ -63,7 +63,8 @@ extension NodeCore {
         }
         let cluster = fleet.cluster.configuration
         GrantEndpoints(
-            client: cluster.peers.registrar == nil ? nil : GrantClient(fleet, moves: parts.moves, file: file),
+            client: cluster.peers.registrar == nil
+                ? nil : GrantClient(fleet, moves: parts.moves, readTenants: admin.tenants.readTenants),
             plane: fleet.plane,
             side: fleet.side
         ).serve(admin.routes)

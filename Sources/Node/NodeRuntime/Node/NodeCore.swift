@@ -118,13 +118,14 @@ package final class NodeCore {
         self.side = side
         let reloads = ReloadEndpoint(side: side)
         let ports: ClusterPorts? = try Self.clusterPorts(configuration, certificates, on: eventLoop, clock)
+        let moving: MovingIdentities? = file == nil ? nil : MovingIdentities(side: side)
         environment = SystemEnvironment(
             configuration,
             clock: cellClock,
             store: store,
             history: try history ?? NodeHistory(configuration.store, side: side),
             network: ports,
-            identities: file.map { MovingIdentities(file: $0, eventLoop: eventLoop, reloads: reloads) },
+            identities: moving,
             board: board,
             eventLoop: eventLoop,
             log: log
@@ -151,6 +152,7 @@ package final class NodeCore {
             side: side,
             log: log
         )
+        moving?.tenants = admin.tenants
         configure()
     }
 

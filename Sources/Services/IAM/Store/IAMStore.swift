@@ -71,8 +71,16 @@ package final class IAMStore {
     /// An identity of the configuration or of the store, by its name in any letter case.
     package func identity(_ kind: IAMIdentity.Kind, named name: String, in account: AccountID) -> IAMIdentity? {
         declared(kind, name, account).map { IAMIdentity($0, in: account) }
-            ?? indexes[account]?.id(kind, named: name).flatMap { identity(id: $0, in: account) }
+            ?? storedIdentity(kind, named: name, in: account)
     }
+
+    /// The same only of the store, even if it is hidden.
+    package func storedIdentity(_ kind: IAMIdentity.Kind, named name: String, in account: AccountID) -> IAMIdentity? {
+        indexes[account]?.id(kind, named: name).flatMap { identity(id: $0, in: account) }
+    }
+
+    /// The accounts that have had stored identities since the start, hosted or not.
+    package var accounts: [AccountID] { indexes.keys.sorted() }
 
     /// A stored identity, even if it is hidden.
     package func identity(id: String, in account: AccountID) -> IAMIdentity? {

@@ -170,14 +170,16 @@ package final class IAMTransaction {
         try write(nil, named: policy.name.lowercased(), to: store.policies)
     }
 
-    package func createKey(for user: IAMIdentity) throws(IAMError) -> (key: IAMAccessKey, secret: String) {
+    package func createKey(for user: IAMIdentity, secret: String? = nil) throws(IAMError) -> (
+        key: IAMAccessKey, secret: String
+    ) {
         try requireStored(user)
         try IAMError.check(store.keys(of: user, in: account).count + 1, atMost: 2, "AccessKeysPerUser")
         var id: String
         repeat {
             id = AccessKeyID.make(.longTerm, account: account, using: &store.router.context.secretGenerator)
         } while store.key(id, in: account) != nil
-        let secret = Base64.encode(store.router.secureRandom(30))
+        let secret = secret ?? Base64.encode(store.router.secureRandom(30))
         let sealed: String
         do { sealed = try store.keys.seal(secret, for: store.keys.key(id, of: account)) } catch {
             throw IAMError(error)

@@ -6,7 +6,7 @@ import Foundation
 import NodeSettings
 import NodeSupport
 
-/// The admin API and the identity file of a cell on the machine of a recovery.
+/// The admin API and the files of a cell on the machine of a recovery.
 struct RecoveredNode: GroupNode {
     let cell: String
     let configurationName: String
@@ -49,27 +49,30 @@ struct RecoveredNode: GroupNode {
 
     func identities(of account: String) throws -> [UInt8]? {
         let id: AccountID = try AccountID.argument(account)
-        let files: TenantFiles = try TenantFiles(configurationName)
-        return try files.tenants().contains { $0.account == id } ? try files.exported(id) : nil
+        let book: TenantBook = try TenantFiles(configurationName).book()
+        return book.movableAccounts[account] == nil ? nil : try book.exported(id)
     }
 
     func take(_ identities: [UInt8], of account: String) throws {
         let id: AccountID = try AccountID.argument(account)
-        let node: TenantNodeOptions = try TenantNodeOptions.parse(["--config", configurationName])
-        let files: TenantFiles = try node.files()
-        try node.checkCanSubmit(files)
-        try files.checkArrival(of: id)
-        try files.take(identities, of: id)
-        try node.apply(files, [id], isHosted: true)
+        try change(id, isHosted: true) { book in
+            try book.checkArrival(of: id)
+            try book.take(identities, of: id)
+        }
     }
 
     func remove(_ account: String) throws {
         let id: AccountID = try AccountID.argument(account)
-        let node: TenantNodeOptions = try TenantNodeOptions.parse(["--config", configurationName])
-        let files: TenantFiles = try node.files()
-        try node.checkCanSubmit(files)
-        try files.remove(id)
-        try node.apply(files, [id], isHosted: false)
+        try change(id, isHosted: false) { $0.release(id) }
+    }
+
+    private func change(_ account: AccountID, isHosted: Bool, _ body: (inout TenantBook) throws -> Void) throws {
+        let client: AdminClient = try client
+        guard client.isListening else { return try TenantFiles(configurationName).edit(body) }
+        try IdentityPlace.submit(at: configurationName, to: client) { try $0.edit(body) }
+        guard try client.call(\.account, account).isHosted == isHosted else {
+            throw RecoveryFailure("\(cell) has not taken the change of account \(account). Run the command again")
+        }
     }
 
     func clearSuspension(of account: String) throws {
