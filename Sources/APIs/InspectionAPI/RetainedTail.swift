@@ -57,7 +57,7 @@ struct RetainedTail {
 
     private func begin(_ request: Call, _ respond: @escaping Respond) throws(AWSError) {
         let log: BusLog = try scope.log(of: request.address)
-        try requireKey(of: log, request.call)
+        try Self.requireKey(of: log.bus, request.call, in: service)
         if let pattern = request.fields.pattern { _ = try Self.parse(pattern, work: request.call.work) }
         switch (request.fields.from, request.fields.after) {
         case (nil, nil): read(log, from: log.head.next, request, respond)
@@ -78,10 +78,12 @@ struct RetainedTail {
         }
     }
 
-    private func requireKey(of log: BusLog, _ call: APICall) throws(AWSError) {
-        let key: String? = scope.buses.keyARN(of: log.bus)
+    /// Throws unless the key of a bus of this cell works, and the caller may decrypt with it.
+    static func requireKey(of bus: RetainedBusARN, _ call: APICall, in service: InspectionService) throws(AWSError) {
+        guard let log = service.retained.buses.log(of: bus) else { return }
+        let key: String? = service.retained.buses.keyARN(of: bus)
         let user: KeyFault? = key.flatMap {
-            router.keys.fault(of: $0, .receive, for: .bus(log.bus.description), by: call.keyUser)
+            service.router.keys.fault(of: $0, .receive, for: .bus(bus.description), by: call.keyUser)
         }
         guard let fault = user ?? log.keyFault else { return }
         if case .denied(let text) = fault.reason { throw AWSError(.accessDenied, text) }

@@ -11,13 +11,21 @@ struct ExplainCommand: SharedCommand {
         discussion: scope.help(
             """
             The first line has the most probable cause. Ask the cell where the event was put. Its history has every \
-            event for an hour or longer, and what went wrong for 14 days.
+            event for an hour or longer, and what went wrong for 14 days. With --subscription, it tells \
+            why the filter of your subscriber does not match an event of its retained bus.
             """
         )
     )
 
     @Argument(help: "The event's id, as PutEvents returned it, or its reference from `busbar events`.")
-    var event: String
+    var event: String?
+    @Option(
+        help: ArgumentHelp(
+            "Your subscription to a retained bus. The event can then be a sequence number, or be left out for the latest ones that do not match.",
+            valueName: "name"
+        )
+    )
+    var subscription: String?
 
     @OptionGroup var node: AdminOptions
     @OptionGroup var tenant: TenantOptions
@@ -27,7 +35,14 @@ struct ExplainCommand: SharedCommand {
     @Flag(help: "Print the response as JSON.")
     var json = false
 
+    var impliedCaller: Caller? { subscription == nil ? nil : .tenant }
+
     func validate() throws {
+        guard subscription == nil else {
+            if node.isGiven { throw ValidationError("--subscription needs the subscriber's access key, as with --profile.") }
+            return
+        }
+        guard let event else { throw ValidationError("Give the id of an event, or --subscription.") }
         guard EventStory.namesEvent(event) else {
             throw ValidationError(
                 "'\(event)' is no event id. PutEvents returns one, like 5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00."
@@ -36,12 +51,18 @@ struct ExplainCommand: SharedCommand {
     }
 
     func run() async throws {
-        var calls = try tenantCalls()
+        var calls = try tenantCalls(region: subscription.flatMap { ARN($0)?.region })
+        if let subscription, var client = calls {
+            let explanation: SubscriptionExplanation = SubscriptionExplanation(subscription: subscription, event: event)
+            let answer: JSONObject = try explanation.ask(&client)
+            return CommandOutput.show(answer, as: explanation.lines(of: answer), isJSON: json)
+        }
+        let event: String = event ?? ""
         show(try calls?.call("ExplainEvent", ["id": .string(event)]) ?? node.client().call(\.explain, event))
     }
 
     func run(in group: LocalGroup) async throws {
-        let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.explain, event) }
+        let answers: GroupAnswers<JSONObject> = group.ask { try $0.client().call(\.explain, event ?? "") }
         if let place = Self.origin(among: answers.found.map(\.value)) {
             CommandScope.announce("cell \(answers.found[place].cell.name)")
             show(answers.found[place].value)

@@ -10,6 +10,16 @@ import StackCalls
 struct SubscriberGrant {
     enum Kind {
         case account, organization
+
+        /// Those whom a statement names.
+        func members(of statement: JSONValue) -> [String] {
+            let path: [String] =
+                self == .account ? ["Principal", "AWS"] : ["Condition", "StringEquals", "aws:PrincipalOrgID"]
+            let list: JSONValue? = path.reduce(statement) { (value: JSONValue?, key: String) in value?.object?[key] }
+            return list?.elements.compactMap(\.string) ?? []
+        }
+
+        func principal(of members: [String]) -> JSONValue { self == .account ? .object(["AWS": .strings(members)]) : "*" }
     }
 
     let kind: Kind
@@ -20,21 +30,33 @@ struct SubscriberGrant {
     private var sid: String { kind == .account ? "BusbarSubscribers" : "BusbarSubscriberOrganizations" }
     private var subject: String { "\(kind == .account ? "Account" : "Organization") \(id)" }
 
-    func allow() throws {
+    private var limits: GrantLimits { GrantLimits(kind: kind, bus: bus.identifier) }
+
+    /// One write has the grant and its limits, so it is never wider than asked.
+    func allow(with changes: [GrantLimit.Part: GrantLimit?]) throws {
+        var included: [String] = []
         let isNew: Bool = try calls.untilCurrent {
             var policy: EditedPolicy = try bus.readPolicy(calls)
             let index: Int? = position(in: policy)
-            let present: [String] = index.map { members(of: policy.statements[$0]) } ?? []
+            let present: [String] = index.map { kind.members(of: policy.statements[$0]) } ?? []
             if let index, !policy.statements[index].isEquivalent(to: statement(for: present)) { throw editedByHand }
-            guard !present.contains(id) else { return false }
-            try policy.enableVariables()
-            let extended: JSONValue = statement(for: present + [id])
-            if let index { policy.statements[index] = extended } else { policy.statements.append(extended) }
-            try write(policy)
-            return true
+            var isChanged: Bool = !present.contains(id)
+            if isChanged || !changes.isEmpty { try policy.enableVariables() }
+            if isChanged {
+                let extended: JSONValue = statement(for: present + [id])
+                if let index { policy.statements[index] = extended } else { policy.statements.append(extended) }
+            }
+            for part in GrantLimit.Part.allCases {
+                guard let limit = changes[part] else { continue }
+                if try limits.set(limit, as: part, of: id, in: &policy) { isChanged = true }
+            }
+            included = limits.limits(of: id, in: policy).map(\.summary)
+            if isChanged { try write(policy) }
+            return isChanged
         }
+        let scope: String = included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
         calls.conclude(
-            "\(subject) \(isNew ? "can now" : "can already") subscribe, with:",
+            "\(subject) \(isNew ? "can now" : "can already") subscribe\(scope)",
             "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
             result: ["bus": .string(bus.identifier)]
         )
@@ -45,11 +67,15 @@ struct SubscriberGrant {
         let wasListed: Bool = try calls.untilCurrent {
             var policy: EditedPolicy = try bus.readPolicy(calls)
             others = policy.statements
-            guard let index = position(in: policy), case let present = members(of: others[index]), present.contains(id)
+            guard let index = position(in: policy), case let present = kind.members(of: others[index]), present.contains(id)
             else { return false }
             guard others.remove(at: index).isEquivalent(to: statement(for: present)) else { throw editedByHand }
             let rest: [String] = present.filter { $0 != id }
             policy.statements.replaceSubrange(index...index, with: rest.isEmpty ? [] : [statement(for: rest)])
+            // Without its limits, another statement could give it more than it had.
+            if !others.compactMap(\.object).contains(where: { kind == .account ? mayAllow($0) : allowsSubscribing($0) }) {
+                for part in GrantLimit.Part.allCases { _ = try limits.set(nil, as: part, of: id, in: &policy) }
+            }
             try write(policy)
             return true
         }
@@ -77,13 +103,6 @@ struct SubscriberGrant {
         policy.statements.firstIndex { $0.object?["Sid"] == .string(sid) }
     }
 
-    private func members(of statement: JSONValue) -> [String] {
-        let path: [String] =
-            kind == .account ? ["Principal", "AWS"] : ["Condition", "StringEquals", "aws:PrincipalOrgID"]
-        let list: JSONValue? = path.reduce(statement) { (value: JSONValue?, key: String) in value?.object?[key] }
-        return list?.elements.compactMap(\.string) ?? []
-    }
-
     private func statement(for members: [String]) -> JSONValue {
         var terms: JSONObject = bus.subscriberTerms
         if kind == .organization {
@@ -92,8 +111,7 @@ struct SubscriberGrant {
             condition["StringEquals"] = .object(equal.adding(["aws:PrincipalOrgID": .strings(members)]))
             terms["Condition"] = .object(condition)
         }
-        let principal: JSONValue = kind == .account ? .object(["AWS": .strings(members)]) : "*"
-        let head: JSONObject = ["Sid": .string(sid), "Effect": "Allow", "Principal": principal]
+        let head: JSONObject = ["Sid": .string(sid), "Effect": "Allow", "Principal": kind.principal(of: members)]
         return .object(head.adding(terms))
     }
 
@@ -101,8 +119,11 @@ struct SubscriberGrant {
     private func mayAllow(_ statement: JSONObject) -> Bool {
         let principals: String = statement["Principal"]?.text ?? "*"
         let isOtherOrganization: Bool = kind == .organization && statement["Sid"] == .string(sid)
-        guard statement["Effect"] == "Allow", !isOtherOrganization, principals.contains(id) || principals.contains("*")
-        else { return false }
+        return !isOtherOrganization && (principals.contains(id) || principals.contains("*")) && allowsSubscribing(statement)
+    }
+
+    private func allowsSubscribing(_ statement: JSONObject) -> Bool {
+        guard statement["Effect"] == "Allow" else { return false }
         return (statement["Action"] ?? "*").elements.compactMap(\.string).contains { (action: String) -> Bool in
             bus.subscribingAction.lowercased().hasBytePrefix(
                 String(action.lowercased().prefix { $0 != "*" && $0 != "?" })

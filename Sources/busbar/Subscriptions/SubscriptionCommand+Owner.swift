@@ -58,13 +58,28 @@ extension SubscriptionCommand {
             discussion: """
                 A subscriber can then receive every event of the bus. On a retained bus, that includes the past. It can \
                 manage only its own subscriptions, and cannot put events. The other statements of the bus's policy stay as they are.
+
+                On a retained bus, --pattern limits the events, and --hide or --show their fields, also for the subscribers that \
+                exist and for the past. When you repeat the command, the pattern and the fields stay unless you give new ones.
                 """
         )
 
         @OptionGroup var grantee: Grantee
+        @OptionGroup var limits: GrantLimitOptions
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { for grant in try grantee.grants(options) { try grant.allow() } }
+        func run() throws {
+            let changes: [GrantLimit.Part: GrantLimit?] = try limits.changes()
+            let grants: [SubscriberGrant] = try grantee.grants(options)
+            guard let first = grants.first, !limits.isGiven || first.bus is RetainedBusARN else {
+                throw SubscriptionFailure(
+                    "--pattern, --hide and --show need a retained bus. A subscriber of a classic bus can get every event whole.",
+                    "Nothing was changed. To share a part, send the events to a retained bus with a rule, and allow that bus."
+                )
+            }
+            for warning in try limits.warnings() { first.calls.warn(warning) }
+            for grant in grants { try grant.allow(with: changes) }
+        }
     }
 
     struct Disallow: ParsableCommand {

@@ -115,7 +115,7 @@ extension SubscriptionCommand {
             try SubscriptionSetup(parts: parts, pattern: compact, receiver: receiver, letters: letters).run()
         }
 
-        private static func compact(_ pattern: String) throws -> String {
+        static func compact(_ pattern: String) throws -> String {
             do throws(PatternError) { _ = try Pattern.parse(pattern) } catch {
                 throw ValidationError("--pattern: \(error.message.replacing("\n at ", with: " at "))")
             }

@@ -136,3 +136,34 @@ def test_names_find_either_kind_and_a_webhook_gets_single_events():
     busbar(team, "subscription", "delete", "billing", "--bus", bus)
     assert team("events:ListApiDestinations")["ApiDestinations"] == team("events:ListConnections")["Connections"] == []
     assert "is deleted" in busbar(team, "subscription", "delete", "billing")
+
+
+def test_a_grant_includes_only_some_events_and_fields(cluster):
+    team, owner = Tenant(cluster[0], A), Tenant(cluster[1], B)
+    bus = result(owner, "bus", "create", "orders")["bus"]
+    allow = ("subscription", "allow", "orders", "--account", A)
+
+    def limits():
+        statements = json.loads(result(owner, "bus", "show", "orders")["policy"])["Statement"]
+        return [(one["Principal"], one["Condition"]) for one in statements if one["Effect"] == "Deny"]
+
+    busbar(owner, *allow, "--account", "999988887777", "--pattern", '{"detail": {"region": ["eu"]}}', "--hide", "$.detail.email")
+    both = {"AWS": [A, "999988887777"]}
+    only = {"StringNotEquals": {"busbar:EventPattern": ['{"detail":{"region":["eu"]}}']}}
+    assert limits() == [(both, only), (both, {"StringLike": {"busbar:Member": ["detail.email"]}})]
+    busbar(owner, "subscription", "disallow", "orders", "--account", "999988887777")
+    busbar(owner, *allow, "--show", "detail.order,detail.items[].sku")
+    assert "only the fields detail.order, detail.items.sku" in busbar(owner, *allow)
+    assert [principal for principal, _ in limits()] == [{"AWS": [A]}] * 2
+
+    for number, region in enumerate(["us", "eu", "eu"]):
+        detail = {"order": number, "region": region, "email": "ann@example.com", "items": [{"sku": "a", "cost": 3}]}
+        busbar(owner, "bus", "publish", "orders", *SHOP, json.dumps(detail))
+    busbar(team, "subscription", "create", "billing", "--bus", bus, "--queue", "orders", "--from", "start", "--pattern", '{"detail": {"order": [0, 1]}}')
+    assert json.loads(receive(team.client("sqs"), "orders")["Body"])["detail"] == {"order": 1, "items": [{"sku": "a"}]}
+    assert "Data.detail.order must be 0 or 1, but is 2" in busbar(team, "explain", "--subscription", "billing")
+    assert result(team, "explain", "1", "--subscription", "billing")["events"] == []
+
+    busbar(owner, *allow, "--everything")
+    assert limits() == []
+    assert "need a retained bus" in busbar(owner, "subscription", "allow", "default", "--account", A, "--hide", "detail.email", status=1)

@@ -156,6 +156,7 @@ final class FeedRequests {
         VerdictSearch(event, on: link, in: log, roster, access, past).run { [self] result in
             searches[account] = searches[account].flatMap { $0 > 1 ? $0 - 1 : nil }
             var status: FeedStatus = FeedStatus(position: log.shown(reader.progress.position), head: log.head)
+            status.key = FeedKey(of: log.bus, in: context.keys)
             do throws(FeedRefusal) { status.verdicts = try result.get() } catch { return completion(.failure(error)) }
             completion(.success(status))
         }

@@ -16,7 +16,12 @@ struct RetainedAccessRun {
         case withdraw, denySalaries, disableKey, suspendOwner, revoke
     }
 
-    private static let (salary, menu) = ("canary4111", "canary4222")
+    /// What the grant includes. Both events have a secret field, and the subscriber's filter may test it.
+    private enum Limit: CaseIterable {
+        case hide, show, onlyMenus
+    }
+
+    private static let (salary, menu, secret) = ("canary4111", "canary4222", "canary4333")
 
     private let scene: AccessScene
     private let hasTwoCells: Bool
@@ -26,6 +31,9 @@ struct RetainedAccessRun {
     private let joinsLate: Bool
     private let barriers: [AccessChain.Barrier]
     private let changes: Set<Change>
+    private let limit: Limit?
+    /// A list of values for the secret field.
+    private let probe: String?
     private let comment: Comment
 
     init(seed: UInt64) {
@@ -41,13 +49,27 @@ struct RetainedAccessRun {
         if !hasKey { drawn.remove(.disableKey) }
         if subscriber == .owner { drawn.remove(.suspendOwner) }
         changes = drawn
+        limit = pick([nil, .hide, .show, .onlyMenus])
+        probe = pick([nil, nil, "'\(Self.secret)'", "{'exists':false}"])
         scene = AccessScene(seed: seed, hasTwoCells: hasTwoCells)
         let setting = "two cells \(hasTwoCells), key \(hasKey), late \(joinsLate), \(subscriber) subscribes"
+            + ", limit \(limit.map { "\($0)" } ?? "none"), probe \(probe ?? "none")"
         comment = "seed \(seed): \(setting); \(barriers); \(Change.allCases.filter(drawn.contains))"
     }
 
     /// What `docs/concepts/access.md` lets the subscriber have while the barriers stand, and in all.
-    private var expected: (before: Set<String>, after: Set<String>) {
+    private var expected: (before: Set<String>, after: Set<String>) { (granted(allowed.before), granted(allowed.after)) }
+
+    private var hidesSecret: Bool { subscriber == .other && (limit == .hide || limit == .show) }
+
+    private func granted(_ marks: Set<String>) -> Set<String> {
+        guard probe.map({ $0.contains("exists") == hidesSecret }) ?? true else { return [] }
+        let events = subscriber == .other && limit == .onlyMenus ? marks.subtracting([Self.salary]) : marks
+        return events.isEmpty || hidesSecret ? events : events.union([Self.secret])
+    }
+
+    /// The same without the grant's limit and the filter.
+    private var allowed: (before: Set<String>, after: Set<String>) {
         guard !changes.contains(.revoke) else { return ([], []) }
         let crosses = subscriber == .other
         let isRefused =
@@ -98,6 +120,15 @@ struct RetainedAccessRun {
         scene.wait(40)
         #expect(marks() == expected.after, comment)
         #expect(Party.allCases.flatMap(scene.keptQueues) == [], comment)
+        guard subscriber == .other, let limit else { return }
+        let views = [
+            ("TailRetainedBus", "'bus':'\(bus)','from':1"), ("ExplainSubscriber", "'subscriber':'s'"),
+            ("GetSubscriberStatus", "'subscriber':'s'"), ("ListEvents", ""), ("ListTargetHealth", ""),
+        ]
+        let seen = views.map { scene.text("inspect:\($0)", $1, by: admin) }.joined()
+        // An explanation quotes the subscriber's own filter.
+        let rest = seen.replacing("must be \\\"\(Self.secret)", with: "")
+        #expect(rest.contains(Self.menu) && !rest.contains(limit == .onlyMenus ? Self.salary : Self.secret), "\(seen); \(comment)")
     }
 
     private var admin: Reader { Reader(party: subscriber, kind: .admin) }
@@ -111,12 +142,12 @@ struct RetainedAccessRun {
             "'TargetArn':'\(scene.arn("sqs", "inbox", of: subscriber))','RoleArn':'\(scene.role(of: subscriber))'"
         let start = "'StartingPosition':'POINT_IN_TIME','PointInTimeConfiguration':{'PointType':'HORIZON'}"
         return "'Name':'\(name)','EventBusArn':'\(bus)','State':'STOPPED','InvokeConfiguration':{\(ends)}"
-            + (joinsLate ? ",\(start)" : "")
+            + (joinsLate ? ",\(start)" : "") + (probe.map { GrantScene.filter("{'detail':{'secret':[\($0)]}}") } ?? "")
     }
 
     private func publish(to bus: String) throws {
         let entries = [("salary", Self.salary), ("menu", Self.menu)].map { type, mark in
-            "{'Source':'hr','DetailType':'\(type)','Detail':\(PipeScene.quoted("{'mark':'\(mark)'}"))}"
+            "{'Source':'hr','DetailType':'\(type)','Detail':\(PipeScene.quoted("{'mark':'\(mark)','secret':'\(Self.secret)'}"))}"
         }
         let result = try scene.must(
             "eventbridgev2:PutEvents",
@@ -128,6 +159,16 @@ struct RetainedAccessRun {
     private func setPolicy(of bus: String, grants: Bool, deniesSalaries: Bool) throws {
         let scope = "'Principal':{'AWS':'\(AccessScene.id(subscriber))'},'Resource':'\(bus)'"
         var statements = ["{'Effect':'Allow',\(scope),'Action':'events:\(grants ? "CreateSubscriber" : "PutEvents")'}"]
+        statements.append("{'Effect':'Allow',\(scope),'Action':'busbar:TailEvents'}")
+        if let limit {
+            let condition =
+                switch limit {
+                case .hide: GrantScene.hiding("'detail.secret'")
+                case .show: GrantScene.showing("'detail.mark'")
+                case .onlyMenus: GrantScene.only("{'detail':{'mark':['\(Self.menu)']}}")
+                }
+            statements.append("{'Effect':'Deny',\(scope),'Action':'events:CreateSubscriber','Condition':{\(condition)}}")
+        }
         if deniesSalaries {
             let condition = "'Condition':{'StringEquals':{'events:detail-type':'salary'}}"
             statements.append("{'Effect':'Deny',\(scope),'Action':'events:CreateSubscriber',\(condition)}")
@@ -166,6 +207,6 @@ struct RetainedAccessRun {
     private func marks() -> Set<String> {
         let fields = "'QueueUrl':'inbox','MaxNumberOfMessages':10,'VisibilityTimeout':0"
         let text = scene.text("sqs:ReceiveMessage", fields, by: admin)
-        return Set([Self.salary, Self.menu].filter { text.contains($0) })
+        return Set([Self.salary, Self.menu, Self.secret].filter { text.contains($0) })
     }
 }
