@@ -34,9 +34,14 @@ struct SubscriberExplanations {
             throw .validation("The field event must be the ID of an event, or its sequence number.")
         }
         var bus: PolicyResource = scope.buses.resource(record.bus)
-        if record.bus.account != record.arn.account { bus = bus.forIdentityPolicies(of: record.arn.account).inRemoteCell }
+        if record.bus.account != record.arn.account {
+            bus = bus.forIdentityPolicies(of: record.arn.account).inRemoteCell
+        }
         guard !request.access.hidesFields(on: bus) else {
-            throw AWSError(.accessDenied, "A policy hides fields with busbar:Member, and this operation shows whole events.")
+            throw AWSError(
+                .accessDenied,
+                "A policy hides fields with busbar:Member, and this operation shows whole events."
+            )
         }
         try RetainedTail.requireKey(of: record.bus, request.call, in: service)
         let keys: [String]

@@ -149,11 +149,18 @@ package final class SubscriberCatalog {
     }
 
     /// Asks the owner what the filter makes of an event, or without one of the latest events that it does not match.
-    package func explain(_ event: String?, to subscriber: SubscriberARN, by caller: KeyUser, completion: @escaping Completion<[FeedVerdict]>) {
+    package func explain(
+        _ event: String?,
+        to subscriber: SubscriberARN,
+        by caller: KeyUser,
+        completion: @escaping Completion<[FeedVerdict]>
+    ) {
         guard let link = pumps[subscriber]?.record.link else { return completion(.failure(.notFound)) }
         pumps.host.feed.perform(.explain(event), on: link) { [host = pumps.host] result in
             guard host.isServing else { return completion(.failure(.busy)) }
-            if case .success(let status) = result, let refusal = status.key?.refusal(of: caller, on: link.bus, in: host.router.context) {
+            if case .success(let status) = result,
+                let refusal = status.key?.refusal(of: caller, on: link.bus, in: host.router.context)
+            {
                 return completion(.failure(.refused(refusal)))
             }
             completion(result.map(\.verdicts).mapError { .refused($0) })

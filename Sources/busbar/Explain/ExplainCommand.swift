@@ -39,7 +39,9 @@ struct ExplainCommand: SharedCommand {
 
     func validate() throws {
         guard subscription == nil else {
-            if node.isGiven { throw ValidationError("--subscription needs the subscriber's access key, as with --profile.") }
+            if node.isGiven {
+                throw ValidationError("--subscription needs the subscriber's access key, as with --profile.")
+            }
             return
         }
         guard let event else { throw ValidationError("Give the id of an event, or --subscription.") }

@@ -18,7 +18,9 @@ struct SubscriptionExplanation {
     func lines(of answer: JSONObject) -> [String] {
         let events: [JSONObject] = answer["events"]?.array?.compactMap(\.object) ?? []
         guard !events.isEmpty else {
-            guard let event else { return ["Its filter matches all of the latest events that \(subscription) may see."] }
+            guard let event else {
+                return ["Its filter matches all of the latest events that \(subscription) may see."]
+            }
             return [
                 "The newest events of the bus that \(subscription) may see do not include \(event).",
                 "For an older event, give its sequence number.",
@@ -33,6 +35,7 @@ struct SubscriptionExplanation {
         let facts: [String] = ["number \(event["sequence"]?.integer ?? 0)", CivilTime(time).iso8601] + kind
         let name: String = "Event \(event["id"]?.string ?? "") (\(facts.joined(separator: ", ")))"
         let reasons: [String] = event["reasons"]?.array?.compactMap(\.string) ?? []
-        return reasons.isEmpty ? ["\(name) matches the filter."] : ["\(name) does not match:"] + reasons.map { "  \($0)" }
+        return reasons.isEmpty
+            ? ["\(name) matches the filter."] : ["\(name) does not match:"] + reasons.map { "  \($0)" }
     }
 }

@@ -36,7 +36,9 @@ struct GrantLimitOptions: ParsableArguments {
         if let pattern { changes[.events] = GrantLimit(.only, [try SubscriptionCommand.Create.compact(pattern)]) }
         let names: [String] = try fields()
         if !hide.isEmpty { changes[.fields] = GrantLimit(.hide, names) }
-        if !show.isEmpty { changes[.fields] = GrantLimit(.show, names.flatMap { $0.last == "*" ? [$0] : [$0, $0 + ".*"] }) }
+        if !show.isEmpty {
+            changes[.fields] = GrantLimit(.show, names.flatMap { $0.last == "*" ? [$0] : [$0, $0 + ".*"] })
+        }
         return changes
     }
 
@@ -45,7 +47,8 @@ struct GrantLimitOptions: ParsableArguments {
         let frame: [String] = ["version", "id", "detail-type", "source", "account", "time", "region"]
         return try fields().compactMap { name in
             if frame.contains(name) {
-                return hide.isEmpty ? nil : "An event of PutEvents cannot lose its \(name), so this grant includes only raw events."
+                return hide.isEmpty
+                    ? nil : "An event of PutEvents cannot lose its \(name), so this grant includes only raw events."
             }
             let top: Substring = name.prefix { $0 != "." }
             guard !["detail", "resources", "@metadata", "@group"].contains(top), !top.contains("*") else { return nil }
@@ -88,7 +91,9 @@ struct GrantLimit: Equatable {
     /// As the policy has them.
     let values: [String]
 
-    init(_ form: Form, _ texts: [String]) { (self.form, values) = (form, texts.map { $0.replacing("${", with: "${$}{") }) }
+    init(_ form: Form, _ texts: [String]) {
+        (self.form, values) = (form, texts.map { $0.replacing("${", with: "${$}{") })
+    }
 
     /// The first limit in the conditions of a statement.
     init?(statement: JSONValue) {

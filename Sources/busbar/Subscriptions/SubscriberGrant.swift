@@ -19,7 +19,9 @@ struct SubscriberGrant {
             return list?.elements.compactMap(\.string) ?? []
         }
 
-        func principal(of members: [String]) -> JSONValue { self == .account ? .object(["AWS": .strings(members)]) : "*" }
+        func principal(of members: [String]) -> JSONValue {
+            self == .account ? .object(["AWS": .strings(members)]) : "*"
+        }
     }
 
     let kind: Kind
@@ -54,7 +56,8 @@ struct SubscriberGrant {
             if isChanged { try write(policy) }
             return isChanged
         }
-        let scope: String = included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
+        let scope: String =
+            included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
         calls.conclude(
             "\(subject) \(isNew ? "can now" : "can already") subscribe\(scope)",
             "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
@@ -67,13 +70,15 @@ struct SubscriberGrant {
         let wasListed: Bool = try calls.untilCurrent {
             var policy: EditedPolicy = try bus.readPolicy(calls)
             others = policy.statements
-            guard let index = position(in: policy), case let present = kind.members(of: others[index]), present.contains(id)
+            guard let index = position(in: policy), case let present = kind.members(of: others[index]),
+                present.contains(id)
             else { return false }
             guard others.remove(at: index).isEquivalent(to: statement(for: present)) else { throw editedByHand }
             let rest: [String] = present.filter { $0 != id }
             policy.statements.replaceSubrange(index...index, with: rest.isEmpty ? [] : [statement(for: rest)])
             // Without its limits, another statement could give it more than it had.
-            if !others.compactMap(\.object).contains(where: { kind == .account ? mayAllow($0) : allowsSubscribing($0) }) {
+            if !others.compactMap(\.object).contains(where: { kind == .account ? mayAllow($0) : allowsSubscribing($0) })
+            {
                 for part in GrantLimit.Part.allCases { _ = try limits.set(nil, as: part, of: id, in: &policy) }
             }
             try write(policy)
@@ -119,7 +124,8 @@ struct SubscriberGrant {
     private func mayAllow(_ statement: JSONObject) -> Bool {
         let principals: String = statement["Principal"]?.text ?? "*"
         let isOtherOrganization: Bool = kind == .organization && statement["Sid"] == .string(sid)
-        return !isOtherOrganization && (principals.contains(id) || principals.contains("*")) && allowsSubscribing(statement)
+        return !isOtherOrganization && (principals.contains(id) || principals.contains("*"))
+            && allowsSubscribing(statement)
     }
 
     private func allowsSubscribing(_ statement: JSONObject) -> Bool {

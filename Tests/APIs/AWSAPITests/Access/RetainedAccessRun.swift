@@ -52,13 +52,16 @@ struct RetainedAccessRun {
         limit = pick([nil, .hide, .show, .onlyMenus])
         probe = pick([nil, nil, "'\(Self.secret)'", "{'exists':false}"])
         scene = AccessScene(seed: seed, hasTwoCells: hasTwoCells)
-        let setting = "two cells \(hasTwoCells), key \(hasKey), late \(joinsLate), \(subscriber) subscribes"
+        let setting =
+            "two cells \(hasTwoCells), key \(hasKey), late \(joinsLate), \(subscriber) subscribes"
             + ", limit \(limit.map { "\($0)" } ?? "none"), probe \(probe ?? "none")"
         comment = "seed \(seed): \(setting); \(barriers); \(Change.allCases.filter(drawn.contains))"
     }
 
     /// What `docs/concepts/access.md` lets the subscriber have while the barriers stand, and in all.
-    private var expected: (before: Set<String>, after: Set<String>) { (granted(allowed.before), granted(allowed.after)) }
+    private var expected: (before: Set<String>, after: Set<String>) {
+        (granted(allowed.before), granted(allowed.after))
+    }
 
     private var hidesSecret: Bool { subscriber == .other && (limit == .hide || limit == .show) }
 
@@ -128,7 +131,10 @@ struct RetainedAccessRun {
         let seen = views.map { scene.text("inspect:\($0)", $1, by: admin) }.joined()
         // An explanation quotes the subscriber's own filter.
         let rest = seen.replacing("must be \\\"\(Self.secret)", with: "")
-        #expect(rest.contains(Self.menu) && !rest.contains(limit == .onlyMenus ? Self.salary : Self.secret), "\(seen); \(comment)")
+        #expect(
+            rest.contains(Self.menu) && !rest.contains(limit == .onlyMenus ? Self.salary : Self.secret),
+            "\(seen); \(comment)"
+        )
     }
 
     private var admin: Reader { Reader(party: subscriber, kind: .admin) }
@@ -167,7 +173,9 @@ struct RetainedAccessRun {
                 case .show: GrantScene.showing("'detail.mark'")
                 case .onlyMenus: GrantScene.only("{'detail':{'mark':['\(Self.menu)']}}")
                 }
-            statements.append("{'Effect':'Deny',\(scope),'Action':'events:CreateSubscriber','Condition':{\(condition)}}")
+            statements.append(
+                "{'Effect':'Deny',\(scope),'Action':'events:CreateSubscriber','Condition':{\(condition)}}"
+            )
         }
         if deniesSalaries {
             let condition = "'Condition':{'StringEquals':{'events:detail-type':'salary'}}"

@@ -35,7 +35,12 @@ extension DenyTable {
                     + retainedViews("TestEvents", resource, "'bus':'@','events':[\(sample)]", "@")
             },
             retainedViews("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
-            retainedViews("ExplainSubscriber", byName, "'subscriber':'@'", "busbar:ExplainEvent events:DescribeSubscriber"),
+            retainedViews(
+                "ExplainSubscriber",
+                byName,
+                "'subscriber':'@'",
+                "busbar:ExplainEvent events:DescribeSubscriber"
+            ),
             retainedViews("RetrySubscriber", byName, "'subscriber':'@'", "@"),
             retainedViews("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),
             retainedViews("RewindSubscriber", .init(arn: bus.arn, isTagged: true), rewind, "events:UpdateSubscriber"),

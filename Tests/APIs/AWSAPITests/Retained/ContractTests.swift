@@ -55,13 +55,16 @@ import Testing
         grant.scene.wait(50)
         for party in GrantScene.Party.allCases {
             let told = try grant.received("notices", by: party)
-            #expect(told.count == 1 && told.allSatisfy { $0.contains("'field':'Data.detail.total'") && $0.contains(arn) })
+            #expect(
+                told.count == 1 && told.allSatisfy { $0.contains("'field':'Data.detail.total'") && $0.contains(arn) }
+            )
         }
         grant.scene.wait(60)
         for party in GrantScene.Party.allCases { grant.scene.restart(party) }
         grant.scene.wait(20)
         #expect(try states(grant.scene) == [["broken"], ["broken"]])
-        let listed = try grant.scene.must("inspect:ListBusSubscribers", "'bus':'b'")["subscribers"]?.array?.first?.object
+        let listed = try grant.scene.must("inspect:ListBusSubscribers", "'bus':'b'")["subscribers"]?.array?.first?
+            .object
         for view in [listed, try status(grant, "s")] {
             #expect(fields(in: view) == ["Data.detail.total number absent"] && view?["lastMatch"] == matched)
         }
@@ -85,7 +88,10 @@ import Testing
         let none = "'id':['none']"
         let cases: [(fields: String, broken: [String])] = [
             (GrantScene.filter(Self.onTotal), ["Data.detail.total number absent"]),
-            (GrantScene.filter("{\(none)}") + Self.expression("$events.Data.detail.items.sku"), ["Data.detail.items.sku string number"]),
+            (
+                GrantScene.filter("{\(none)}") + Self.expression("$events.Data.detail.items.sku"),
+                ["Data.detail.items.sku string number"]
+            ),
             (GrantScene.filter("{\(none)}") + Self.expression("$exists($events.Data.detail.total)"), []),
             (GrantScene.filter("{\(none),'detail':{'total':[{'exists':false}]}}"), []),
             (GrantScene.filter("{'detail-type':[{'prefix':'refund'}],'detail':{'total':[7]}}"), []),
@@ -100,7 +106,9 @@ import Testing
         try grant.put("{'region':'eu','items':[{'sku':1}],'kept':'k'}", times: 20)
         try grant.put("{'region':'us'}", times: 20)
         grant.scene.wait(10)
-        for (index, one) in cases.enumerated() { #expect(fields(in: try status(grant, "s\(index)")) == one.broken, "\(one.fields)") }
+        for (index, one) in cases.enumerated() {
+            #expect(fields(in: try status(grant, "s\(index)")) == one.broken, "\(one.fields)")
+        }
     }
 
     @Test(arguments: [false, true])
@@ -111,9 +119,19 @@ import Testing
         try scene.createBus("central", of: .owner)
         try scene.createBus("inbox", of: .other)
         let role = ",'RoleArn':'\(scene.role(of: .other))'"
-        try scene.putRule(on: "central", of: .owner, to: scene.arn("events", "event-bus/inbox", of: .other), role, by: .other)
+        try scene.putRule(
+            on: "central",
+            of: .owner,
+            to: scene.arn("events", "event-bus/inbox", of: .other),
+            role,
+            by: .other
+        )
         let place = "'EventBusName':'\(scene.arn("events", "event-bus/central", of: .owner))'"
-        try scene.must("events:PutRule", "'Name':'r',\(place),'EventPattern':\(GrantScene.quoted(Self.onTotal))", by: .other)
+        try scene.must(
+            "events:PutRule",
+            "'Name':'r',\(place),'EventPattern':\(GrantScene.quoted(Self.onTotal))",
+            by: .other
+        )
         func put(_ detail: String, tens: Int) throws {
             let entry = "{'Source':'shop','DetailType':'order','Detail':\(GrantScene.quoted(detail)),\(place)}"
             let entries = repeatElement(entry, count: 10).joined(separator: ",")

@@ -40,7 +40,9 @@ import Testing
             try grant.subscribe(name, Self.whole, by: party)
             return try grant.received(name, by: party).joined()
         }
-        let marks = ["'total':5", "'total':6", "'source':'shop'", "'resources':[]", "'open'", "grouped", "digest", "canary"]
+        let marks = [
+            "'total':5", "'total':6", "'source':'shop'", "'resources':[]", "'open'", "grouped", "digest", "canary",
+        ]
         let cases: [(String, [Int])] = [
             (GrantScene.showing("'detail.total'"), [0, 1, 2, 3]),
             (GrantScene.showing("'@metadata.open','@group'"), [2, 3, 4, 5]),
@@ -70,10 +72,15 @@ import Testing
             try grant.put("{'email':'x','region':'eu'}")
             try grant.put("{'email':'x','region':'us'}")
             grant.scene.wait(6)
-            return try GrantScene.Party.allCases.flatMap { party in try filters.map { try grant.received($0.0, by: party).count } }
+            return try GrantScene.Party.allCases.flatMap { party in
+                try filters.map { try grant.received($0.0, by: party).count }
+            }
         }
         #expect(try counts() == [2, 0, 2, 0])
-        grant.limit(GrantScene.hiding("'detail.email','detail.region'"), GrantScene.only("{'detail':{'region':['eu']}}"))
+        grant.limit(
+            GrantScene.hiding("'detail.email','detail.region'"),
+            GrantScene.only("{'detail':{'region':['eu']}}")
+        )
         #expect(try counts() == [2, 0, 0, 1])
         grant.limit()
         #expect(try counts() == [2, 0, 2, 0])
@@ -88,7 +95,11 @@ import Testing
         let withheld = try grant.put("{'email':'canary','region':'us','total':2}")
 
         func tail(_ more: String = "") throws -> [Int?] {
-            let page = try grant.scene.must("inspect:TailRetainedBus", "'bus':'\(grant.bus)','from':1\(more)", by: .other)
+            let page = try grant.scene.must(
+                "inspect:TailRetainedBus",
+                "'bus':'\(grant.bus)','from':1\(more)",
+                by: .other
+            )
             #expect(!JSONValue.object(page).text.contains("canary"))
             return [page["events"]?.array?.count, page["lost"]?.integer]
         }

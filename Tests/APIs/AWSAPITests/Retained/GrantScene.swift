@@ -60,9 +60,14 @@ struct GrantScene {
     }
 
     @discardableResult
-    func putRaw(_ data: String, type: String = "application/json", system: String = "", more: String = "") throws -> String {
+    func putRaw(_ data: String, type: String = "application/json", system: String = "", more: String = "") throws
+        -> String
+    {
         let bytes = Base64.encode(Array(data.replacing("'", with: "\"").utf8))
-        return try publish("PutRawEvents", "{'Data':'\(bytes)','SystemMetadata':{'ContentType':'\(type)'\(system)}\(more)}")
+        return try publish(
+            "PutRawEvents",
+            "{'Data':'\(bytes)','SystemMetadata':{'ContentType':'\(type)'\(system)}\(more)}"
+        )
     }
 
     private func publish(_ operation: String, _ entries: String) throws -> String {
