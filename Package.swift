@@ -235,7 +235,7 @@ let modules: [Target] = [
     library(.apis, "FunctionsAPI", ["AWSWire", "Functions", "Logs", "Mappings", "Sessions"]),
     library(.apis, "IAMAPI", ["AWSWire", "IAM"]),
     library(.apis, "IdentityAPI", ["IAM", "ServiceHosting", "Sessions"]),
-    library(.apis, "InspectionAPI", ["Archiving", "EventsV2API", "Explain", "Functions"]),
+    library(.apis, "InspectionAPI", ["EventsAPI", "EventsV2API", "Explain", "Functions"]),
     library(.apis, "KMSAPI", ["ServiceHosting"]),
     library(.apis, "LogsAPI", ["Logs", "ServiceHosting"]),
     library(.apis, "PipesAPI", ["Logs", "Pipes", "ServiceHosting"]),

@@ -378,7 +378,7 @@ class Run:
     def install_tools(self) -> None:
         """Installs the external programs of the scenarios outside the core."""
         names: list[str] = ["moto", "lambda", "cloudevents", "webhooks", "reference", "old-boto3"]
-        names += ["celery", "stacks", "recipes"] if self.options.long else []
+        names += ["celery", "stacks", "recipes", "oidc"] if self.options.long else []
         with self.attempt("test tools"), ThreadPoolExecutor(len(names)) as pool:
             environments: list[Future[bool]] = [pool.submit(self.step, "install_python_tools", name) for name in names]
             self.step("install_packages", "curl", "git", "iproute2")

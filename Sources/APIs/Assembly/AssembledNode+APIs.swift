@@ -108,6 +108,7 @@ extension AssembledNode {
             router: node.router,
             explainer: node.explainer,
             archives: node.archives,
+            replays: node.replays,
             functions: node.functions,
             retained: retainedScope(node, environment),
             zones: environment.zones,

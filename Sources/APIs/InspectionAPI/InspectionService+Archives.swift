@@ -36,7 +36,7 @@ extension InspectionService {
     }
 
     /// An archive of the caller's account and region, by name or ARN.
-    private var archive: Resolver<ArchiveAddress> {
+    var archive: Resolver<ArchiveAddress> {
         Resolver(["archive"], field: "archive", length: 1...256) { [router] text, call throws(AWSError) in
             let given = ArchiveAddress(arn: text)
             let address = ArchiveAddress(region: call.region, account: call.caller.account, name: given?.name ?? text)
@@ -47,11 +47,11 @@ extension InspectionService {
         }
     }
 
-    private func bus(of request: Call<ArchiveAddress>) -> PolicyResource? {
+    func bus(of request: Call<ArchiveAddress>) -> PolicyResource? {
         router.catalog.state.archive(request.address).map { router.resources.bus($0.bus).resource }
     }
 
-    private func decryptableArchive(_ request: Call<ArchiveAddress>) throws(AWSError) -> Archive {
+    func decryptableArchive(_ request: Call<ArchiveAddress>) throws(AWSError) -> Archive {
         guard let archive = router.catalog.state.archive(request.address) else {
             throw AWSError(.resourceNotFound, "Archive \(request.address.name) does not exist.")
         }

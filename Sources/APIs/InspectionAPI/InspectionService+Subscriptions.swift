@@ -136,7 +136,7 @@ extension InspectionService {
             output["lastMatch"] = .integer(router.clock.wallTime(of: time).milliseconds)
         }
         output["brokenFields"] = health?.condition.brokenFields.json
-        if let outage = health?.condition.outage, !outage.isOver {
+        if let outage = health?.condition.outage, !outage.isOver, !outage.isPaused {
             output["failure"] = .object([
                 "reason": .string(outage.code), "message": .string(outage.message.withoutQuotes),
                 "count": .integer(outage.failures), "time": .integer(outage.failedAt.milliseconds),

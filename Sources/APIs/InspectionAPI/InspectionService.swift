@@ -26,6 +26,7 @@ package final class InspectionService: APIService {
     let router: EventRouter
     let explainer: Explainer
     let archives: ArchiveCatalog
+    let replays: Replays
     let functions: FunctionCatalog
     let retained: RetainedScope
     let catalogCalls: CatalogCalls
@@ -39,6 +40,7 @@ package final class InspectionService: APIService {
         router: EventRouter,
         explainer: Explainer,
         archives: ArchiveCatalog,
+        replays: Replays,
         functions: FunctionCatalog,
         retained: RetainedScope,
         zones: any TimeZones,
@@ -47,6 +49,7 @@ package final class InspectionService: APIService {
     ) {
         self.accountName = accountName
         self.front = front
+        self.replays = replays
         self.functions = functions
         self.retained = retained
         catalogCalls = CatalogOperations.calls(router, retained)
@@ -64,7 +67,8 @@ package final class InspectionService: APIService {
             eventOperations, archiveOperations, letterOperations, keepingOperations, functionOperations,
             subscriptionOperations, subscriptionLetterOperations, [pastEventsOperation],
             RetainedBusViews(service: self).all, SubscriberViews(service: self).all,
-            [RetainedTail(service: self).operation], CatalogOperations(service: self).all,
+            [RetainedTail(service: self).operation, ReplayPreview(service: self).operation],
+            CatalogOperations(service: self).all,
             SubscriptionViews(service: self).all, [AccountNames(service: self).operation],
         ]
         return Self.outline.serving(groups.flatMap { $0 }, decider: router.decider)

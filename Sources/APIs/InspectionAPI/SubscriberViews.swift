@@ -1,6 +1,7 @@
 import AWSWire
 import Authorization
 import BusFeeds
+import Delivery
 import EventModel
 import EventsV2API
 import Explain
@@ -108,6 +109,8 @@ struct SubscriberViews {
         case .revoked: return ("revoked", nil)
         case .accountPaused: return waiting("account", "The account is moving or suspended.")
         case .accountFull: return waiting("storage", "The storage of the account is full.")
+        case .target(let failure) where failure.isPause:
+            return ("paused", waiting("target", failure.message.withoutQuotes).1)
         case .target(let failure):
             return waiting("target", viewer.show(failure, from: PayloadViewer.Origin(rule: subscriber.description)))
         case .owner(let refusal):

@@ -37,6 +37,8 @@ struct PropertyAdapter {
             return "The rule is on a partner's bus."
         case .role where ["/aws-reserved/", "/aws-service-role/"].contains(where: properties.path.hasBytePrefix):
             return "AWS manages this role."
+        case .role where properties.path.hasBytePrefix("/busbar-teams/"):
+            return "The operator manages this role, with `busbar iam team`."
         case .schedule where hasEnded(properties):
             return "The schedule has ended."
         case .subscriber where properties[LiveResource.revokedField] == true:

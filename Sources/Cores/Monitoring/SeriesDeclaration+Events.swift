@@ -78,7 +78,12 @@ extension SeriesDeclaration {
             "Forwarded events dropped as duplicates."
         ),
         .init("busbar_deliveries_waiting", .gauge, labels: byBus, "Pending deliveries."),
-        .init("busbar_deliveries_paused", .gauge, labels: byBus, "Pending deliveries of paused rules."),
+        .init(
+            "busbar_deliveries_paused",
+            .gauge,
+            labels: byBus,
+            "Pending deliveries of paused rules and destinations."
+        ),
         .init(
             "busbar_deliveries_waiting_bytes",
             .gauge,

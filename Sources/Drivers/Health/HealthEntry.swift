@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import Router
 import SansIO
 import ServiceKit
 
@@ -66,7 +67,12 @@ final class HealthEntry {
     /// Notes failed attempts. Returns whether the target was not failing before.
     @discardableResult
     func fail(_ failure: DeliveryFailure, count: Int = 1, concernsEvents: Bool, at now: Timestamp) -> Bool {
-        let former: Outage? = condition.outage
+        // The next review finds the pause.
+        if failure.isPause {
+            hold = nil
+            return condition.outage?.isPaused != true
+        }
+        let former: Outage? = condition.outage?.isOnlyPause == true ? nil : condition.outage
         var outage: Outage = Outage(failure, at: now)
         outage.since = former?.since ?? now
         outage.failures = (former?.failures ?? 0) &+ UInt64(count)
@@ -85,6 +91,11 @@ final class HealthEntry {
         hasSucceeded = true
         hold = nil
         failingSince = nil
+        condition.outage?.isPaused = false
+        if condition.outage?.isOnlyPause == true {
+            condition.outage = nil
+            return true
+        }
         guard isFailing else { return false }
         condition.outage?.isOver = true
         return true

@@ -97,7 +97,7 @@ extension HealthMonitor {
         ]
         detail["targetId"] = name.targetID.map(JSONValue.string)
         detail["schedule"] = condition.schedule.map(JSONValue.string)
-        if let outage = condition.outage {
+        if let outage = condition.outage, !outage.isOnlyPause {
             detail["since"] = text(outage.since)
             detail["code"] = .string(outage.code)
             detail["message"] = .string(outage.message.withoutQuotes)

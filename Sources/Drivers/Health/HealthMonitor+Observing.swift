@@ -63,6 +63,10 @@ extension HealthMonitor: DeliveryObserver {
         by failure: DeliveryFailure?,
         concernsEvents: Bool
     ) {
+        if router.targets.destinationPause(of: revision.target.key) != nil {
+            if entry.condition.outage?.isPaused != true { review(entry.name.account, within: HealthPace.unsettled) }
+            return
+        }
         // The reason of a target that is known to fail is renewed only now and then.
         if let outage = entry.condition.outage, !outage.isOver, outage.concernsEvents || !concernsEvents,
             !outage.failedAt.isOlder(than: HealthPace.refresh, at: now)
@@ -89,7 +93,7 @@ extension HealthMonitor: DeliveryObserver {
         for (letter, outcome) in zip(letters, outcomes) where outcome.isFinal {
             let isEvent: Bool = noteEvent(letter.attempt.event, of: entry)
             // Deliveries can expire, or give way, without an attempt.
-            if entry.condition.outage == nil, !letter.isOverflow {
+            if entry.condition.outage?.isOnlyPause != false, !letter.isOverflow {
                 entry.fail(letter.failure, concernsEvents: isEvent, at: now)
             }
             switch outcome {

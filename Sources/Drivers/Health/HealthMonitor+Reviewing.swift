@@ -50,11 +50,11 @@ extension HealthMonitor {
         entry.revisions = entry.revisions.filter { backlog(of: $0) > 0 }
         noteLosses(of: entry)
         entry.condition = condition(of: entry, isCurrent: false)
-        confirmHold(of: entry)
-        if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {
-            entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
+        if entry.condition.outage?.isPaused == true {
+            (entry.hold, entry.failingSince) = (nil, nil)
+        } else {
+            noteObstacles(of: entry)
         }
-        if let standing = standing(of: entry), standing.isRunning { follow(standing, with: entry) }
         if entry.condition.discardedAt?.isOlder(than: HealthPace.memory, at: now) == true {
             entry.condition.discarded = 0
             entry.condition.discardedAt = nil
@@ -74,6 +74,14 @@ extension HealthMonitor {
         }
     }
 
+    private func noteObstacles(of entry: HealthEntry) {
+        confirmHold(of: entry)
+        if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {
+            entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
+        }
+        if let standing = standing(of: entry), standing.isRunning { follow(standing, with: entry) }
+    }
+
     private func follow(_ standing: SubscriberStanding, with entry: HealthEntry) {
         if let obstacle = standing.obstacle {
             entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
@@ -87,7 +95,7 @@ extension HealthMonitor {
         guard let hold = entry.hold, hold.since.isOlder(than: HealthPace.grace, at: now) else { return }
         entry.hold = nil
         guard backlog(of: hold.revision) > 0,
-            let failure = router.targets.obstacle(to: hold.revision, reported: hold.failure)
+            let failure = router.targets.obstacle(to: hold.revision, reported: hold.failure), !failure.isPause
         else { return }
         let isNew: Bool = entry.condition.outage == nil
         entry.fail(failure, concernsEvents: hold.concernsEvents, at: now)
@@ -103,14 +111,14 @@ extension HealthMonitor {
         return !entry.revisions.contains { router.targets.delivery.hasRetries($0) }
     }
 
-    private func isPaused(_ entry: HealthEntry) -> Bool {
+    func isPaused(_ entry: HealthEntry) -> Bool {
         if let standing = standing(of: entry) { return !standing.isRunning }
         return !state.pausedRules.isEmpty
             && entry.name.definition(in: state).map { router.targets.isRulePaused($0.key) } == true
     }
 
     /// False for a target that was removed, and for a poller that was stopped. Schedules cannot be asked about their targets.
-    private func isInUse(_ entry: HealthEntry) -> Bool {
+    func isInUse(_ entry: HealthEntry) -> Bool {
         switch entry.name.kind {
         case .rule: entry.name.definition(in: state) != nil
         case .pipe, .mapping: pollers[entry.name.rule]?.definition.isEnabled == true

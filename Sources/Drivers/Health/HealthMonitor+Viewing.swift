@@ -56,6 +56,7 @@ extension HealthMonitor {
         if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
         condition.waiting += standing(of: entry)?.lag ?? 0
         condition.brokenFields = brokenFields(of: entry)
+        condition.outage = outage(of: entry)
         for var tally in condition.letters {
             guard let queue = ARN(tally.queue).flatMap({ QueueKey($0) }) else { continue }
             tally.count = min(tally.count, bound(of: queue, isCurrent: isCurrent))
@@ -73,6 +74,47 @@ extension HealthMonitor {
         case .reader: context.subscribers.brokenFields(entry.name.rule, entry.name.account)
         default: entry.condition.brokenFields
         }
+    }
+
+    /// The outage with a pause of the destination that has begun or ended since the last review.
+    private func outage(of entry: HealthEntry) -> Outage? {
+        guard let pause = destinationPause(of: entry) else {
+            var outage: Outage? = entry.condition.outage
+            outage?.isPaused = false
+            return outage?.isOnlyPause == true ? nil : outage
+        }
+        var outage: Outage = entry.condition.outage ?? Outage(pause, at: now)
+        outage.isPaused = true
+        // Only what lasts is stored, and reported to a subscriber.
+        outage.isLasting = outage.isLasting || outage.isOnlyPause
+        return outage
+    }
+
+    /// Set if all that waits or has failed is for a paused destination. A former target can fail meanwhile.
+    private func destinationPause(of entry: HealthEntry) -> DeliveryFailure? {
+        guard isInUse(entry), !isPaused(entry) else { return nil }
+        if let obstacle = pollers[entry.name.rule]?.obstacle ?? standing(of: entry)?.obstacle {
+            return obstacle.isPause ? obstacle : nil
+        }
+        var keys: [UInt64] = waitingRevisions(of: entry)
+        if keys.isEmpty, entry.condition.outage?.isOnlyPause == false,
+            let key = entry.name.definition(in: state)?.key ?? entry.failedRevision
+        {
+            keys = [key]
+        }
+        let pauses: [DeliveryFailure] = keys.compactMap(router.targets.destinationPause)
+        return pauses.count == keys.count ? pauses.first : nil
+    }
+
+    /// The deliveries that wait for paused destinations, and not for a paused rule too.
+    package var pausedDeliveries: [BusAddress: UInt64] {
+        var counts: [BusAddress: UInt64] = [:]
+        for entry in accounts.values.lazy.flatMap(\.entries) where entry.condition.outage?.isPaused == true {
+            for key in entry.revisions where !router.targets.isRulePaused(key) {
+                if let bus = state.revision(key)?.bus { counts[bus, default: 0] += backlog(of: key) }
+            }
+        }
+        return counts
     }
 
     private func retention(of queue: QueueKey) -> Duration? {

@@ -47,7 +47,8 @@ struct NoticeLog: Equatable, Sendable {
         NoticeKind.allCases.filter { kind in
             switch kind {
             case .failing:
-                return !isFailing && condition.outage.map { $0.isLasting && $0.concernsEvents && !$0.isOver } == true
+                guard !isFailing, let outage = condition.outage else { return false }
+                return outage.isLasting && outage.concernsEvents && !outage.isOver && !outage.isPaused
             case .broken: return condition.brokenFields.contains { $0.since > brokenAt ?? .zero }
             case .recovered: return isFailing && condition.outage == nil && condition.hasRecovered
             case .discarded: return condition.discarded > 0 && condition.discardedAt != discardedAt

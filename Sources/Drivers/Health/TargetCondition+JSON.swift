@@ -28,6 +28,7 @@ extension Outage {
         concernsEvents = object["concernsEvents"]?.bool == true
         hasFailedBatch = object["hasFailedBatch"]?.bool == true
         role = object["role"]?.string
+        isPaused = object["isPaused"]?.bool == true
     }
 
     fileprivate var object: JSONObject {
@@ -38,6 +39,7 @@ extension Outage {
             "hasFailedBatch": .bool(hasFailedBatch),
         ]
         object["role"] = role.map(JSONValue.string)
+        if isPaused { object["isPaused"] = true }
         return object
     }
 }

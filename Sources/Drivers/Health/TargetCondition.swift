@@ -21,6 +21,8 @@ package struct Outage: Equatable, Sendable {
     var hasFailedBatch: Bool = false
     /// For schedules, the role of the latest failure. Only a success with that role, or of the same schedule, ends the failure.
     var role: String?
+    /// Whether the destination is paused. An earlier failure stays, because only a success shows that it is mended.
+    package var isPaused: Bool = false
 
     private static let maximumMessageBytes: Int = 1_024
 
@@ -30,6 +32,9 @@ package struct Outage: Equatable, Sendable {
         message = failure.message.truncated(toBytes: Self.maximumMessageBytes)
         failedAt = time
     }
+
+    /// Whether nothing has failed, and deliveries only wait for the end of a pause.
+    package var isOnlyPause: Bool { code == DeliveryFailure.pauseCode }
 
     package var failure: DeliveryFailure {
         var failure: DeliveryFailure = DeliveryFailure(code: code, message: "", isRetryable: true)

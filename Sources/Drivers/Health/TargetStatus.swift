@@ -15,6 +15,8 @@ package struct TargetStatus: Equatable, Sendable {
         case recovering
         /// It works, but has letters, or has lost events lately.
         case letters
+        /// Its owner has paused the destination, and the events wait for that to end.
+        case paused
     }
 
     /// The deliveries that wait for an earlier definition of the target.
@@ -36,6 +38,7 @@ package struct TargetStatus: Equatable, Sendable {
     package var reportedAt: Timestamp?
 
     package var state: State {
+        if condition.outage?.isPaused == true { return condition.brokenFields.isEmpty ? .paused : .broken }
         if condition.outage?.isOver == false { return .failing }
         if !condition.brokenFields.isEmpty { return .broken }
         return condition.outage == nil ? .letters : .recovering
@@ -55,9 +58,9 @@ package struct TargetStatus: Equatable, Sendable {
         ]
         object["id"] = name.targetID.map(JSONValue.string)
         object["schedule"] = condition.schedule.map(JSONValue.string)
-        if let outage = condition.outage {
+        object["since"] = condition.outage.map { .time($0.since) }
+        if let outage = condition.outage, !outage.isOnlyPause {
             let message: String? = viewer?.show(outage.message, from: PayloadViewer.Origin(rule: name.rule))
-            object["since"] = .time(outage.since)
             object["failure"] = .object([
                 "code": .string(outage.code), "message": .string(message ?? outage.message.withoutQuotes),
                 "time": .time(outage.failedAt), "count": .integer(outage.failures),

@@ -8,6 +8,7 @@ import Enrollment
 import EventModel
 import Explain
 import Functions
+import Health
 import Logging
 import NodeCluster
 import NodeSettings
@@ -197,7 +198,9 @@ package final class AdminEndpoints: HTTPRequestHandler {
                 var calls = MetricsPage()
                 addCalls(to: &calls)
                 calls.add(totals)
-                calls.add(pausedDeliveries: router.pausedDeliveries)
+                calls.add(
+                    pausedDeliveries: router.pausedDeliveries.merging(node.health.pausedDeliveries, uniquingKeysWith: +)
+                )
                 let (first, report, rest) = (calls, router.busReport, otherMetrics())
                 reply.send(on: side) {
                     var page = first

@@ -28,6 +28,9 @@ static const busbar_console_file files[] = {
     BEGIN("api/offers.js")
 #embed "web/api/offers.js"
     END
+    BEGIN("api/provider.js")
+#embed "web/api/provider.js"
+    END
     BEGIN("api/rest.js")
 #embed "web/api/rest.js"
     END
@@ -147,6 +150,9 @@ static const busbar_console_file files[] = {
     END
     BEGIN("pages/redrive.js")
 #embed "web/pages/redrive.js"
+    END
+    BEGIN("pages/replay-form.js")
+#embed "web/pages/replay-form.js"
     END
     BEGIN("pages/retained-bus.js")
 #embed "web/pages/retained-bus.js"

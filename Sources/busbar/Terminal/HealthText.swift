@@ -6,7 +6,7 @@ struct HealthText {
     let health: JSONObject
     let now: Timestamp
 
-    /// `failing`, `recovering` or `letters`.
+    /// `failing`, `recovering`, `letters` or `paused`.
     var state: String { health["state"]?.string ?? "" }
 
     var letterCount: Int { objects("letters").reduce(0) { $0 + ($1["count"]?.integer ?? 0) } }

@@ -83,7 +83,7 @@ struct TopScreen {
             let hasOnlyLetters: Bool = health?.state == "letters"
             let facts: String = hasOnlyLetters ? health?.facts.joined(separator: ", ") ?? "" : ""
             return [
-                isFailing ? "FAILS" : hasOnlyLetters ? "letters" : "waits",
+                isFailing ? "FAILS" : hasOnlyLetters ? "letters" : health?.state == "paused" ? "paused" : "waits",
                 ShortText.cut(ShortText.name(target["target"]?.string ?? "", in: owner), to: 28),
                 ShortText.cut(ShortText.name(target["rule"]?.string ?? "", in: owner), to: 18), owner ?? "",
                 "\(target["waiting"]?.integer ?? 0)", ShortText.age(target["oldest"]?.integer, now: now),

@@ -2,6 +2,7 @@
 
 
 import pytest
+from prerequisites import need
 
 ANY_ACCOUNT = ["west/west-1=*"]
 
@@ -61,3 +62,9 @@ def test_chromium_shows_health_past_events_and_letters_among_many_rules(workspac
 @pytest.mark.deadline(1_200)
 def test_chromium_shares_a_retained_bus_and_pauses_rewinds_and_revokes_a_subscriber(workspace):
     workspace.script("console_retained.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_signs_in_through_a_provider_at_a_gateway(workspace):
+    workspace.script("console_sign_in.py", need("oidc"), nodes=[f"west/west-{number}=*" for number in (1, 2, 3)])

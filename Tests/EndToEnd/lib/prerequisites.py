@@ -74,6 +74,7 @@ _PROBES = {
     "celery": (lambda: _program("celery/bin/python3", "BUSBAR_CELERY_PYTHON"), "no Python with Celery"),
     "stacks": (lambda: _program("stacks/bin/python3"), "no Python with the CDK and the translator of SAM: deploy/test --long installs one"),
     "recipes": (lambda: _program("recipes/bin/python3"), "no Python with the libraries of the recipes: deploy/test --long installs one"),
+    "oidc": (lambda: _program("oidc/bin/python3"), "no oidc-provider-mock: deploy/test --long installs one"),
     "postgresql": (_postgresql, "no PostgreSQL server: deploy/test --long unpacks one"),
     "arm64": (
         lambda: Path("/usr/aarch64-linux-gnu/include/c++").exists() and shutil.which("qemu-aarch64"),

@@ -189,6 +189,12 @@ import Testing
                 "has no key for"
             ),
             ("issuers", "[{url: 'https://a.example.com', authorities: /nowhere.pem}]", "cannot be used"),
+            ("issuers", "[{url: 'https://a.example.com', console: {scopes: [email]}}]", "clientId"),
+            ("issuers", "[{url: 'https://a', console: {clientId: c, clientSecretFile: /nowhere}}]", "cannot be read"),
+            (
+                "issuers", "[{url: 'https://a', console: {clientId: c}}, {url: 'https://b', console: {clientId: c}}]",
+                "two"
+            ),
         ] as [(String, String?, String)]
     )
     func aMistakeIsNamedAndChangesNothing(name: String, value: String?, problem: String) throws {

@@ -79,6 +79,15 @@ extension TargetDispatcher {
 }
 
 extension DeliveryFailure {
+    package static let pauseCode: String = "PAUSED"
+
+    /// Whether the delivery waits because somebody wants that. It is no reason for an alarm.
+    package var isPause: Bool { code == Self.pauseCode }
+
+    package static func pausedDestination(_ text: String) -> DeliveryFailure {
+        DeliveryFailure(code: pauseCode, message: text, isRetryable: true, isOwn: true)
+    }
+
     package static let pausedRule: DeliveryFailure = DeliveryFailure(
         code: "THROTTLING",
         message: RulePause.reason,

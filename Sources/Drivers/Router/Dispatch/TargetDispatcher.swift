@@ -151,8 +151,15 @@ extension TargetDispatcher: DeliveryDispatcher {
         if let failure = pause(of: key) { return redacted(failure, of: key) }
         guard let kind = target(key), kind.workerSlots ?? 0 == 0 else { return nil }
         guard kind.isResting, reported == nil else { return reported }
-        let text: String = kind.workerSlots == nil ? "The destination is paused." : "The function has no worker."
+        if let pause = destinationPause(of: key) { return pause }
+        let text: String = "The function has no worker."
         return DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true)
+    }
+
+    /// Set while the owner of a target's webhook, connection or MQTT destination has paused it.
+    package func destinationPause(of key: UInt64) -> DeliveryFailure? {
+        guard let kind = target(key), kind.isResting, kind.workerSlots == nil else { return nil }
+        return .pausedDestination("The destination is paused.")
     }
 
     /// Whether the rule belongs to an account that is moving or suspended. Its deliveries wait in their retry queues.

@@ -1,6 +1,7 @@
 // Shows the page that the URL names.
+import { isBackFromProvider } from "./api/provider.js";
 import { currentSession, loadSettings, redeemLink, watchExpiry } from "./api/session.js";
-import { signInPage } from "./pages/sign-in.js";
+import { arrivalPage, entrancePage, signInPage } from "./pages/sign-in.js";
 import { findRoute, sections } from "./routes.js";
 import { fill } from "./ui/dom.js";
 import { applyTheme, shell } from "./ui/shell.js";
@@ -25,10 +26,12 @@ async function render() {
     return;
   }
   const session = currentSession();
-  if (!session) {
-    fill(document.body, signInPage());
+  if (!session || isBackFromProvider()) {
+    const page = await (isBackFromProvider() ? arrivalPage() : entrancePage(path === "sign-in"));
+    if (!signal.aborted) fill(document.body, page);
     return;
   }
+  if (path === "sign-in") return location.replace("#/");
   const route = findRoute(session.kind, path);
   const main = shell(session, sections[session.kind], route?.section);
   fill(main, skeleton());
@@ -51,6 +54,8 @@ loadSettings().then(
   () => {
     watchExpiry();
     addEventListener("hashchange", render);
+    // The browser may restore the page as it was when it left for the provider.
+    addEventListener("pageshow", (event) => event.persisted && render());
     return render();
   },
   (error) =>

@@ -30,8 +30,24 @@ interface Signer {
   dateKeys: Record<string, number[]>;
 }
 
+interface Team {
+  role: string;
+  name: string;
+  account: string;
+  access: string;
+  /** The longest session. */
+  seconds: number;
+}
+
+/** Who has signed in through the provider, in which role, and the teams to which they can switch. */
+interface Membership {
+  person: string;
+  role: string;
+  teams: Team[];
+}
+
 type Session = { user: string; expires: number } & (
-  | { kind: "tenant"; account: string; region: string; signer: Signer }
+  | { kind: "tenant"; account: string; region: string; signer: Signer; membership?: Membership }
   | { kind: "operator"; id: string }
 );
 

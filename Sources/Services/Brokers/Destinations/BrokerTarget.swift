@@ -84,7 +84,7 @@ final class BrokerTarget: TargetKind {
         }
         guard !outlet.record.isPaused else {
             let text = "The MQTT destination \(place.address.name) is paused."
-            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+            return .failure(.pausedDestination(text))
         }
         let refusal = host.authorizer.refusal(of: Self.action, on: place.resource, from: target)
         return refusal.map { .failure($0) } ?? .success(outlet)

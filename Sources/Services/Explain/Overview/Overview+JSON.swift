@@ -11,7 +11,7 @@ extension TargetOverview {
             "isFailing": .bool(isFailing),
         ]
         members["oldest"] = oldest.map { .integer($0.milliseconds) }
-        if let outage = health?.condition.outage {
+        if let outage = health?.condition.outage, !outage.isOnlyPause {
             members["error"] = .string(viewer.show(outage.failure, from: PayloadViewer.Origin(rule: rule)))
             members["failures"] = .integer(outage.failures)
             members["failedAt"] = .integer(outage.failedAt.milliseconds)

@@ -286,7 +286,7 @@ extension StoryWriter {
             } else if let fault = router.targets.keyPause(of: key) {
                 (part.code, part.message) = (fault.code, fault.detail)
             } else if let revision, let reason = pause(of: revision) {
-                (part.code, part.message, part.isPaused, part.next) = ("THROTTLING", reason, true, nil)
+                (part.code, part.message, part.isPaused, part.next) = (DeliveryFailure.pauseCode, reason, true, nil)
             } else if let last = router.history?.failures[key], part.code.isEmpty || last.isNodeProblem {
                 // It is about another event, which may be from another sender.
                 let isOwner: Bool = viewer.speaks(for: revision?.bus.account)

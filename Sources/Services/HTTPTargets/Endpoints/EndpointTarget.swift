@@ -153,7 +153,7 @@ final class EndpointTarget: HTTPTarget {
         if destination.pause.isOn || found?.connection.pause.isOn == true {
             let what = destination.pause.isOn ? "API destination \(key.name)" : "connection \(found?.key.name ?? "")"
             let text = "The \(what) is paused."
-            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+            return .failure(.pausedDestination(text))
         }
         if let failure = host.authorizer.refusal(of: Self.action, on: place.resource, from: target) {
             return .failure(failure)

@@ -12,7 +12,7 @@ extension PipeStage {
         if let pause = sender.keyPause { return .failure(pause) }
         if destination != .function, kind.isResting {
             let text = "\(arn) is paused."
-            return .failure(DeliveryFailure(code: "THROTTLING", message: text, isRetryable: true, isOwn: true))
+            return .failure(.pausedDestination(text))
         }
         let mayRead = pollGate(in: router)
         guard mayRead == .success(true) else { return mayRead.map { _ in 0 } }

@@ -1,6 +1,7 @@
 import Assembly
 import EventModel
 import Explain
+import Health
 import MemoryNode
 import MemoryPorts
 import SansIO
@@ -32,6 +33,19 @@ import Testing
         var sent: Int { base.client.sent.count + base.broker.published.count }
         var isPaused: Bool { base.root("\(service):Describe\(noun)", name)["Paused"] == true }
 
+        /// The state and the code of each health record.
+        var health: [String] {
+            (base.root("inspect:ListTargetHealth", "")["targets"]?.array ?? []).compactMap(\.object).map {
+                [$0["state"], $0["failure"]?.object?["code"]].compactMap { $0?.string }.joined(separator: " ")
+            }
+        }
+
+        func listen() {
+            base.root("events:PutRule", #"'Name':'n','EventPattern':'{\'source\':[\'aws.busbar\']}'"#)
+            let target = "{'Id':'t','Arn':'\(base.arn("sqs", "source"))','RoleArn':'\(base.role)'}"
+            base.root("events:PutTargets", "'Rule':'n','Targets':[\(target)]")
+        }
+
         func call(_ verb: String) { base.root("sources:\(verb)\(noun)", name) }
         func wait(_ seconds: Int) { base.api.shard.advance(by: .seconds(seconds)) }
     }
@@ -57,6 +71,44 @@ import Testing
         scene.call("Resume")
         scene.wait(10)
         #expect(!scene.isPaused && scene.sent == 2 && scene.base.receive("dead").isEmpty)
+    }
+
+    @Test(arguments: nouns) func aPauseIsNoFailure(noun: String) {
+        let scene = Scene(noun)
+        let base = scene.base
+        scene.listen()
+        scene.call("Pause")
+        let route = "'Source':'\(base.arn("sqs", "K"))','Target':'\(scene.arn)'"
+        base.root("pipes:CreatePipe", "'Name':'x','RoleArn':'\(base.role)',\(route)")
+        base.root("events:PutEvents", "'Entries':[{\(DenyScene.event)}]")
+        scene.wait(400)
+        #expect(scene.health == ["paused", "paused"] && Array(base.parts.health.pausedDeliveries.values) == [1])
+        scene.call("Resume")
+        scene.wait(70)
+        #expect(scene.health == [] && scene.sent == 1 && base.receive("source").isEmpty)
+    }
+
+    @Test func aFailureOutlastsAPauseUntilASuccess() {
+        let scene = Scene("ApiDestination")
+        let base = scene.base
+        scene.listen()
+        base.root(
+            "events:PutTargets",
+            "'Rule':'r','Targets':[{'Id':'t','Arn':'\(scene.arn)','RoleArn':'\(base.role)'}]"
+        )
+        base.root("events:DeauthorizeConnection", "'Name':'c'")
+        base.root("events:PutEvents", "'Entries':[{\(DenyScene.event)}]")
+        scene.wait(200)
+        #expect(scene.health == ["failing NO_PERMISSIONS"] && base.receive("source").contains("Target Failing"))
+        base.root("sqs:PurgeQueue", "'QueueUrl':'source'")
+        scene.call("Pause")
+        #expect(scene.health == ["paused NO_PERMISSIONS"])
+        base.root("events:UpdateConnection", "'Name':'c',\(DenyScene.apiKey)")
+        scene.wait(400)
+        #expect(base.receive("source").isEmpty)
+        scene.call("Resume")
+        scene.wait(100)
+        #expect(scene.health == [] && base.receive("source").contains("Target Recovered"))
     }
 
     @Test(arguments: nouns) func anUpdateKeepsThePause(noun: String) {

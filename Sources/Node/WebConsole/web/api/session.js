@@ -41,13 +41,29 @@ function begin(session) {
   location.reload();
 }
 
-export function expire() {
+/** @typedef {{ cause?: "expired" | "refused" | "left", role?: string, region?: string }} Ending */
+
+/**
+ * Forgets the session, except for what the next sign-in should be like.
+ * @param {Ending["cause"]} cause
+ */
+function end(cause) {
+  const { membership, region } = parseObject(sessionStorage.getItem("session") ?? "");
   sessionStorage.clear();
-  sessionStorage.setItem("expired", "true");
+  sessionStorage.setItem("ended", JSON.stringify({ cause, role: membership?.role, region }));
+}
+
+export function expire() {
+  // Several calls can be refused at once.
+  if (sessionStorage.getItem("session")) end(currentSession() ? "refused" : "expired");
   location.reload();
 }
 
-export const hasExpired = () => sessionStorage.getItem("expired") !== null;
+/** @returns {Ending} How the tab's last session has ended; empty in a new tab. */
+export function lastEnding() {
+  if (sessionStorage.getItem("session") && !currentSession()) end("expired");
+  return parseObject(sessionStorage.getItem("ended") ?? "");
+}
 
 /** Checks repeatedly, because a single timer would not count the time that the computer sleeps. */
 export function watchExpiry() {
@@ -56,14 +72,29 @@ export function watchExpiry() {
 
 const expiry = () => now() + settings.sessionMinutes * 60000;
 
-/** @param {{ keyId: string, secret: string, token?: string, region?: string }} credentials */
-export async function signInTenant({ keyId, secret, token = "", region = defaultRegion() }) {
-  const expires = expiry();
+/**
+ * @param {{ keyId: string, secret: string, token?: string, region?: string }} credentials
+ * @param {Membership} [membership]
+ * @param {number} [expires]
+ */
+export async function signInTenant(
+  { keyId, secret, token = "", region = defaultRegion() },
+  membership,
+  expires = expiry(),
+) {
   const signer = { keyId, token, dateKeys: await deriveDateKeys(secret, [now(), expires]) };
   const headers = { "content-type": "application/x-www-form-urlencoded" };
   const question = { url: "/", headers, body: "Action=GetCallerIdentity&Version=2011-06-15" };
   const xml = await request("/", await sign(signer, { service: "sts", region, time: now() }, question));
-  begin({ kind: "tenant", user: xmlText(xml, "Arn"), account: xmlText(xml, "Account"), region, signer, expires });
+  begin({
+    kind: "tenant",
+    user: xmlText(xml, "Arn"),
+    account: xmlText(xml, "Account"),
+    region,
+    signer,
+    expires,
+    membership,
+  });
 }
 
 export const defaultRegion = () => (settings.regions.includes("us-east-1") ? "us-east-1" : settings.regions[0]);
@@ -86,13 +117,15 @@ export const switchRegion = (region) => begin({ ...tenant(), region });
 
 export async function signOut() {
   const session = currentSession();
-  sessionStorage.clear();
+  if (session?.kind === "tenant" && session.membership) end("left");
+  else sessionStorage.clear();
   try {
     if (session?.kind === "operator") {
       await request("session", { method: "DELETE", headers: { "x-busbar-session": session.id } });
     }
   } finally {
-    history.replaceState(null, "", "#/");
+    // Any other page would go to the provider, which would sign the same person in again.
+    history.replaceState(null, "", "#/sign-in");
     location.reload();
   }
 }

@@ -1,15 +1,13 @@
 import { call } from "../api/client.js";
 import { sampleArchive } from "../api/samples.js";
-import { now } from "../api/session.js";
 import { advice, onPattern } from "../ui/advice.js";
 import { code } from "../ui/code.js";
 import { destructive, dialog, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
-import { timeInput } from "../ui/editing.js";
 import { bytes, count, number, relative, sentence } from "../ui/format.js";
-import { eventsCall, field, input, required } from "../ui/forms.js";
+import { eventsCall } from "../ui/forms.js";
 import { lazy, live } from "../ui/live.js";
-import { describe, href, resource } from "../ui/names.js";
+import { href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
 import { pager, pageSize, table } from "../ui/table.js";
 import {
@@ -28,40 +26,10 @@ import {
 } from "../ui/widgets.js";
 import { editArchive } from "./archive-form.js";
 import { eventRow } from "./events.js";
+import { startReplay } from "./replay-form.js";
 
 /** @type {Record<string, Tone>} */
 const tones = { COMPLETED: "good", FAILED: "bad", CANCELLED: "plain" };
-
-/**
- * @param {Fields} archive
- * @param {() => void} done
- */
-function startReplay({ ArchiveName, EventSourceArn: bus }, done) {
-  // The field drops the seconds, which would leave out the latest events.
-  const end = now() + 60000;
-  formDialog(`Replay ${ArchiveName}`, {
-    label: "Start replay",
-    fields: [
-      notice("warn", `All rules of the bus ${describe(bus).name} will get these events again.`),
-      field("Name of the replay", input("name", "", required)),
-      h(
-        "div",
-        "pair",
-        field("From", timeInput("from", now() - 3600000, required)),
-        field("To", timeInput("to", end, required)),
-      ),
-    ],
-    request: ({ name, from, to }) =>
-      eventsCall("StartReplay", {
-        ReplayName: name,
-        EventSourceArn: bus.replace(/:event-bus\/.*/, `:archive/${ArchiveName}`),
-        EventStartTime: Date.parse(from) / 1000,
-        EventEndTime: Date.parse(to) / 1000,
-        Destination: { Arn: bus },
-      }),
-    done,
-  });
-}
 
 /** @param {string} name */
 const showSample = (name) =>

@@ -11,7 +11,7 @@ import { badge, card, link, notice } from "./widgets.js";
 /** @typedef {(record: HealthRecord) => unknown} Scope */
 
 const shownRecords = 5;
-const states = ["failing", "recovering", "letters"];
+const states = ["failing", "recovering", "letters", "paused"];
 
 /** @type {Record<string, string>} */
 const kinds = { schedule: "Schedules of", source: "MQTT source" };
@@ -44,6 +44,7 @@ export const worst = (health) => health.records.find(({ state }) => states.index
  */
 export function verdict(record) {
   if (record.state === "failing") return { tone: "bad", label: "Failing" };
+  if (record.state === "paused") return { tone: "plain", label: "Paused" };
   if (record.state !== "letters") return { tone: "warn", label: sentence(record.state) };
   return { tone: "warn", label: letterCount(record) > 0 ? "Has letters" : "Lost events" };
 }
@@ -196,10 +197,12 @@ export function healthTable(records, leading = []) {
 /** @param {HealthRecord[]} records */
 export function tally(records) {
   const failing = records.filter(({ state }) => state === "failing").length;
-  const others = records.length - failing;
+  const paused = records.filter(({ state }) => state === "paused").length;
+  const others = records.length - failing - paused;
   return [
     failing > 0 && badge("bad", `${number(failing)} failing`),
     others > 0 && badge("warn", `${number(others)} with waiting, dead or lost events`),
+    paused > 0 && badge("plain", `${number(paused)} paused`),
   ];
 }
 
@@ -234,8 +237,9 @@ export function attention(health, limit = shownRecords) {
   if (records.length === 0) return gapNotice(health);
   const shown = records.slice(0, limit);
   const more = records.length > limit && link("#/health", `Show all ${number(records.length)}`, "button");
+  const title = records.every(({ state }) => state === "paused") ? "Waiting" : "Needs attention";
   const notices = [shown.flatMap(formerNotices), gapNotice(health)];
-  return card(["Needs attention", tally(records)], [healthTable(shown), h("div", "part", notices)], more);
+  return card([title, tally(records)], [healthTable(shown), h("div", "part", notices)], more);
 }
 
 /**

@@ -1,10 +1,12 @@
 // The frame around the pages: navigation, region, theme and identity.
+import { switchTeam } from "../api/provider.js";
 import { settings, signOut, switchRegion } from "../api/session.js";
+import { dialog } from "./dialog.js";
 import { fill, h } from "./dom.js";
 import { select } from "./forms.js";
 import { icon } from "./icons.js";
 import { describe } from "./names.js";
-import { button, link } from "./widgets.js";
+import { button, failure, link } from "./widgets.js";
 
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 prefersDark.addEventListener("change", applyTheme);
@@ -25,6 +27,17 @@ function regionMenu(region) {
   const menu = select("region", settings.regions, region);
   menu.ariaLabel = "Region";
   menu.addEventListener("change", () => switchRegion(menu.value));
+  return menu;
+}
+
+/** @param {Membership} membership */
+function teamMenu({ role, teams }) {
+  const menu = select("team", Object.fromEntries(teams.map((one) => [one.role, `${one.name} · ${one.account}`])), role);
+  menu.ariaLabel = "Team";
+  menu.addEventListener("change", () => {
+    switchTeam(menu.value).catch((error) => dialog("Switch team", failure(error)));
+    menu.value = role;
+  });
   return menu;
 }
 
@@ -56,7 +69,7 @@ export function shell(session, sections, current) {
   const identity = h(
     "div",
     { class: "identity", title: session.user },
-    h("strong", "", describe(session.user).name),
+    h("strong", "", (isTenant && session.membership?.person) || describe(session.user).name),
     h("small", "muted", isTenant ? `Account ${session.account}` : "Operator view"),
   );
   const side = h(
@@ -68,6 +81,7 @@ export function shell(session, sections, current) {
       "footer",
       "",
       identity,
+      isTenant && session.membership && teamMenu(session.membership),
       isTenant && regionMenu(session.region),
       button([icon("theme"), "Switch theme"], toggleTheme, "quiet"),
       button([icon("leave"), "Sign out"], signOut, "quiet"),
