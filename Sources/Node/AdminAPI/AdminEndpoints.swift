@@ -138,10 +138,9 @@ package final class AdminEndpoints: HTTPRequestHandler {
         routes.refuse(below: \.fleet, "\(text) it has no edges", status: 404)
     }
 
-    /// Has a single node keep its tenants in its files. `file` is the configuration; a development node has none.
-    package func keepTenants(in file: String?) {
-        tenants.keeper = SingleNodeTenants(file: file, started: tenants.configuration, reloads: reloads, side: side)
-        guard file == nil else { return }
+    /// For a development node, which has no files.
+    package func keepFixedTenants() {
+        tenants.keeper = FixedTenants(started: tenants.configuration)
         let text: String = "`busbar dev` has no shared settings; they need a node with a configuration file"
         SettingsEndpoints.refuse(routes, on: side.eventLoop, because: text)
     }

@@ -17,7 +17,7 @@ package enum CellDeparture {
     package static func run(_ configuration: NodeConfiguration) async throws {
         if let place = CellDirectory.damagedLog(in: configuration.dataDirectory) {
             let text: Logger.Message = """
-                this node could not use the log of its cell. Its store may lack the latest changes, and its identity file may \
+                this node could not use the log of its cell. Its store may lack the latest changes, and may \
                 have keys that were deleted. That log, another member or a backup may have more. To end this warning, move \
                 the log out of the data directory
                 """

@@ -13,10 +13,6 @@ extension CellStateEndpoints: TenantKeeper {
         }
     }
 
-    func apply(_ change: TenantChange, completion: @escaping (Result<TenantOutcome, any Error>) -> Void) {
-        withState({ try $0.apply(change) }, then: { completion($0.mapError(Self.refusal)) })
-    }
-
     func change<Value: Sendable>(
         by author: String,
         _ body: @escaping @Sendable (inout TenantBook) throws -> Value,

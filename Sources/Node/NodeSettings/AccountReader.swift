@@ -167,12 +167,8 @@ extension NodeConfiguration {
     /// - Throws: ``ConfigurationFile/Invalid`` with every problem of the file.
     package mutating func addIdentities(environment: [String: String]) throws {
         guard let identities else { return }
-        // A new member of a cell gets the file from the others.
-        if cellMembers != nil, !FileManager.default.fileExists(atPath: identities.file) { return }
-        if access(identities.file, F_OK) != 0, errno == ENOENT {
-            let problem = "it does not exist: 'busbar tenant add ACCOUNT' makes it with a first account"
-            throw ConfigurationFile.Invalid(file: identities.file, problems: [problem])
-        }
+        // The store has what commands have made, so a node needs no file.
+        if access(identities.file, F_OK) != 0, errno == ENOENT { return }
         var problems: [String] = []
         var sealing: SealingKey?
         var added: [Account] = []
@@ -199,12 +195,11 @@ extension NodeConfiguration {
         identityAccounts = added
         accounts.merge(added)
         problems += accounts.duplicates.map { "accounts \($0)" }
-        if accounts.isEmpty, gateway == nil, cluster?.peers.registrar == nil { problems.append("there is no account") }
         // An enrolled node may have been down while its grants changed, and must start to renew its certificate.
         if let cluster, cluster.peers.registrar == nil {
             let check = PeerCertificateCheck(cluster, cell: cell, node: node)
             for account in added where !check.covers(account.id) {
-                problems.append("account \(account.id) is not covered by the certificate of peers")
+                obstacles.append("\(identities.file): account \(account.id) is not covered by the certificate of peers")
             }
         }
         guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: identities.file, problems: problems) }

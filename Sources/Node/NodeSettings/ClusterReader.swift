@@ -100,8 +100,15 @@ enum ClusterReader {
         }
         for entry in reader.list("accounts") {
             guard let account = entry.value("id")?.scalar.flatMap({ AccountID($0.string) }) else { continue }
-            if !check.covers(account) {
-                entry.note("is not covered by the certificate of peers: other nodes would not believe it", key: "id")
+            guard !check.covers(account) else { continue }
+            let text: String = "is not covered by the certificate of peers: other nodes would not believe it"
+            // The cell may have removed the account, and a certificate that is renewed follows the cell.
+            if cluster.peers.registrar != nil {
+                entry.warn(text, key: "id")
+            } else if configuration.cellMembers != nil {
+                entry.obstruct(text, key: "id")
+            } else {
+                entry.note(text, key: "id")
             }
         }
         for (account, id, name) in check.uncoveredOrganizations(of: configuration.accounts) {

@@ -9,13 +9,7 @@ struct IdentityReading {
     /// The file, with empty entries in place of those that cannot be decoded.
     var file: IdentityFile
 
-    /// Reads a file.
-    ///
     /// - Throws: ``IdentityFile/Failure`` when the file as a whole cannot be used.
-    init(_ path: String, sealing: SealingKey?) throws {
-        try self.init(IdentityFile.read(path), path, sealing: sealing)
-    }
-
     init(_ data: Data, _ path: String, sealing: SealingKey?) throws {
         do throws(JSONError) {
             tree = try FileNode(json: Array(data))

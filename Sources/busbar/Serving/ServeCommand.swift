@@ -34,9 +34,14 @@ struct ServeCommand: AsyncParsableCommand {
         guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }
         try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
         try await CellDeparture.run(configuration)
+        let identities: SingleNodeIdentities = try SingleNodeIdentities(loaded, at: .system)
+        if let problem = identities.sealingProblem {
+            throw ConfigurationFile.Invalid(file: config, problems: ["identities: \(problem)"])
+        }
+        identities.apply(to: &configuration)
         let settings: SingleNodeSettings = SingleNodeSettings(loaded, at: .system)
         // The node logs what it cannot use of them once it serves.
         _ = settings.apply(to: &configuration)
-        try await NodeProcess(configuration, file: config, settings: settings).run()
+        try await NodeProcess(configuration, file: config, settings: settings, identities: identities).run()
     }
 }

@@ -28,8 +28,6 @@ struct DirectoryRestore {
     let log: String?
     let until: Timestamp?
     let later: LaterAccess
-    /// The identity file of a member of a cell.
-    var identities: String?
     var settle: RestorePipeline.Settling = { _ in [] }
 
     func run(into data: String) throws -> RestoreReport {
@@ -64,10 +62,6 @@ struct DirectoryRestore {
             }
             stored = try StoredIdentities(in: store)
             try renew(store, of: report.time)
-        }
-        // A single node keeps its identities in the file alone.
-        if let stored, log != nil || identities != nil {
-            report.lines += try updateIdentityFile(from: stored, in: data)
         }
         if let stored, let found { report.lines += try later.updateIdentityFile(from: stored, after: found) }
         return report
@@ -119,28 +113,5 @@ struct DirectoryRestore {
             rows.append(RestoredBackup(of: time, restoredAt: .system).change)
         }
         try StoreRenewal.renew(store, origin: .random(in: 1 ... .max), with: rows + settle(store))
-    }
-
-    private static func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
-
-    /// A restored cell accepts edits only of the identities in its store. Returns what there is to say.
-    private func updateIdentityFile(from stored: StoredIdentities, in data: String) throws -> [String] {
-        let files: [String] = backup.manifest.files.map { Self.resolved("\(data)/\($0.path)") }
-        if log == nil, !stored.isOfCell, let identities, files.contains(Self.resolved(identities)) {
-            // The rows may be from before `cell go-alone`, and have keys that were deleted since.
-            try stored.continueWith(file: identities)
-            return []
-        }
-        let copy: String? = backup.manifest.files.map(\.path).first { name in
-            !name.hasPrefix("rocksdb/") && !name.hasPrefix("journal/")
-                && IdentityFile.cellVersion(ofFile: "\(data)/\(name)") != nil
-        }
-        guard let file = identities ?? copy.map({ "\(data)/\($0)" }) else { return [] }
-        do {
-            guard try stored.write(to: file) else { return [] }
-            return ["\(file) now has the identities of the restored store."]
-        } catch {
-            return ["Warning: the cell will ignore changes of tenants and keys until it has started: \(error)"]
-        }
     }
 }

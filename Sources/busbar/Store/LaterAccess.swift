@@ -38,6 +38,8 @@ struct LaterAccess {
     ]
     /// Where accounts are hosted. An account must stay with its data.
     private static let hostingRows: [String] = ["move/", "identity/", "cell-state/", "grant/", "leader/group/"]
+    /// The marks of deleted secrets and of deactivated keys, which hold wherever the accounts are.
+    private static let revocationRows: [String] = ["cell-state/entry/revoked/", "cell-state/entry/inactive/"]
 
     init(in data: String, config: String?, node: NodeConfiguration?) {
         (self.data, self.config, self.node) = (data, config, node)
@@ -57,6 +59,7 @@ struct LaterAccess {
         let haveMoved: Bool = state.rows(under: ["move/"]) != own.rows(under: ["move/"])
         if haveMoved {
             state.take(Self.hostingRows, from: own)
+            state.take(Self.revocationRows, from: found.state)
             lines.append(
                 "Accounts have moved or were purged since, so tenants and settings go back: repeat later `busbar tenant` commands."
             )
@@ -152,18 +155,19 @@ struct LaterAccess {
         }
     }
 
-    /// Gives a single node's identity file the identities of the later state. Returns what there is to say.
+    /// If the later state is that of a single node of 0.5.0 or earlier, gives its identities to the file. Returns what there is to say.
     func updateIdentityFile(from stored: StoredIdentities, after found: Found) throws -> [String] {
-        if config == nil, node == nil, !stored.isOfCell {
+        guard stored.areInFile else { return [] }
+        if config == nil, node == nil {
             return ["Without --config, no identity file is updated: take that of \(found.place) if it has one."]
         }
-        guard node?.cellMembers == nil, let file = node?.identities?.file else { return [] }
+        guard let file = node?.identities?.file else { return [] }
         // Without an offsite backup, only the file has them.
         let former: String = found.place + file.dropFirst(data.count)
-        if file.hasPrefix(data + "/"), !stored.isOfCell, FileManager.default.fileExists(atPath: former) {
+        if file.hasPrefix(data + "/"), FileManager.default.fileExists(atPath: former) {
             try IdentityFile.replace(file, with: IdentityFile.load(former), keeping: file + ".before-restore")
         } else {
-            guard stored.isOfCell || stored.isMirrored, try stored.write(to: file) else { return [] }
+            guard try stored.writeCopy(to: file) else { return [] }
         }
         return ["\(file) has the latest known tenants and keys."]
     }

@@ -74,7 +74,7 @@ extension NodePromotion {
         let store: StandbyStore = try StandbyStore.open(configuration: node.store)
         defer { store.close() }
         let stored: StoredIdentities = try StoredIdentities(in: store)
-        guard !stored.isOfCell, let file = node.identities?.file, FileManager.default.fileExists(atPath: file) else {
+        guard stored.areInFile, let file = node.identities?.file, FileManager.default.fileExists(atPath: file) else {
             return try Self.accessKeys(of: stored.file, in: store)
         }
         return try Self.accessKeys(of: IdentityFile.load(file), in: store)

@@ -72,7 +72,6 @@ struct RestorePipeline {
             later.options = bucket
             later.readsBucket = readsBucket
             var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until, later: later)
-            restore.identities = adaptsFiles && node?.cellMembers != nil ? node?.identities?.file : nil
             restore.settle = checking(settle)
             let report: RestoreReport = try restore.run(into: data)
             try forgetFormerStore()

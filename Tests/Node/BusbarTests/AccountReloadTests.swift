@@ -109,8 +109,7 @@ import Testing
         ),
         ReloadCase(
             "no identity file any more",
-            [("identities:", "#")],
-            ended: ["CAROL1", "CAROL2", "SEALED"]
+            [("identities:", "#")]
         ),
     ]
 
@@ -120,8 +119,9 @@ import Testing
         let before = bench.keys
         let refused = try bench.reload(try example.apply(to: bench.configuration))
         example.check(bench, keys: before, refused: refused)
-        #expect(try bench.reload(bench.configuration) == [])
-        #expect(bench.keys == before, "the former file brings everything back")
+        let again = try bench.reload(bench.configuration)
+        #expect(again.count == example.ended.count && again.allSatisfy { $0.contains("was deleted") }, "\(again)")
+        #expect(bench.keys == before.filter { !example.ended.contains($0) }, "the former file brings no secret back")
     }
 
     private static let identityCases = [
@@ -162,8 +162,9 @@ import Testing
         example.check(bench, keys: before, refused: try bench.reload(bench.configuration))
         try bench.write("identities.json", bench.identities)
         // A configuration that is not YAML does not keep back the identity file.
-        #expect(try bench.reload(nil) == [])
-        #expect(bench.keys == before)
+        let again = try bench.reload("[")
+        #expect(again.count == 1 + example.ended.count, "\(again)")
+        #expect(bench.keys == before.filter { !example.ended.contains($0) })
     }
 
     @Test func aUserWhoIsInBothFilesCountsWhereItWasBefore() throws {
@@ -177,7 +178,7 @@ import Testing
                 """
         for _ in 0..<2 {
             let refused = try bench.reload(twice)
-            #expect(refused.count == 1 && refused[0].contains("busbar.yaml: user carol of account 777788889999"))
+            #expect(refused.count == 2 && refused[0].contains("busbar.yaml: user carol of account 777788889999"))
             #expect(bench.keys == before)
         }
     }
@@ -218,7 +219,7 @@ import Testing
 
     /// Libraries write descriptions of the values that they are given to the log.
     @Test func noDescriptionContainsASecret() throws {
-        let text = String(reflecting: try ReloadBench().files)
+        let text = String(reflecting: try ReloadBench().files.accounts)
         #expect(text.contains("ALICE1") && !text.contains("0123456789abcdef"))
     }
 

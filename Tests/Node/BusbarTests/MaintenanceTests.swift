@@ -33,6 +33,9 @@ import Testing
         configuration.dataDirectory = data.path
         #expect(BackupEndpoint.others(configuration) == [])
         configuration.identities = .init(file: data.path + "/a/identities.json", sealingKeyFile: data.path + "/key")
+        #expect(BackupEndpoint.others(configuration) == [], "a node needs no identity file")
+        try FileManager.default.createDirectory(atPath: data.path + "/a", withIntermediateDirectories: true)
+        try "{}".write(toFile: data.path + "/a/identities.json", atomically: true, encoding: .utf8)
         #expect(BackupEndpoint.others(configuration) == ["a/identities.json"])
         configuration.identities?.file = folder.path + "/identities.json"
         #expect(BackupEndpoint.others(configuration) == [])

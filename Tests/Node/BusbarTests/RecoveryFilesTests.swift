@@ -138,14 +138,13 @@ import Testing
         try write(empty, to: "etc/hub.identities.json")
         let identities = "identities: {file: hub.identities.json, sealingKeyFile: hub.sealing.key}"
         try write("data: \(folder)/data\nlisteners: [{port: 0}]\nadmin: {port: 0}\n\(identities)\n", to: "etc/hub.yaml")
-        func files(isStored: Bool) throws -> RecoveryKit {
-            let reading = try EscrowReading(configuration: scene.file, environment: [:], storesIdentities: isStored)
+        func files() throws -> RecoveryKit {
+            let reading = try EscrowReading(configuration: scene.file, environment: [:])
             return try JSONDecoder().decode(RecoveryKit.self, from: Data(reading.content))
         }
-        #expect(try files(isStored: true).omittedIdentityFile() == nil)
+        #expect(try files().omittedIdentityFile() == nil)
         try write(empty + String(repeating: " ", count: 1 << 20), to: "etc/hub.identities.json")
-        #expect(try files(isStored: false).omittedIdentityFile() == nil)
-        var lacking = try files(isStored: true)
+        var lacking = try files()
         #expect(try lacking.omittedIdentityFile() == folder + "/etc/hub.identities.json")
         try lacking.relocate(to: target, trusting: nil)
         #expect(try lacking.reading().configuration.identities?.file.hasPrefix(target.data + "/") == true)

@@ -27,7 +27,14 @@ import Transport
             try FileManager.default.createDirectory(atPath: directory + "/cell", withIntermediateDirectories: true)
             try DurableFile.write(key, to: directory + "/key")
             try Self.configure(directory, text)
-            files = try StateFiles(LoadedConfiguration(directory + "/node.yaml", environment: [:]))
+            files = try Self.load(directory)
+        }
+
+        private static func load(_ directory: String) throws -> StateFiles {
+            var loaded = try LoadedConfiguration(directory + "/node.yaml", environment: [:])
+            loaded.configuration.cellMembers = CellSettings(members: [])
+            loaded.configuration.node = directory
+            return try StateFiles(loaded)
         }
 
         private static func configure(_ directory: String, _ text: String) throws {
@@ -43,7 +50,7 @@ import Transport
 
         func configure(_ text: String) throws { try Self.configure(directory, text) }
 
-        func restart() throws { files = try StateFiles(LoadedConfiguration(files.file, environment: [:])) }
+        func restart() throws { files = try Self.load(directory) }
 
         @discardableResult
         func addKey(_ account: String) throws -> String {
@@ -75,17 +82,23 @@ import Transport
     }
 
     @discardableResult
-    private func reload(_ member: Member) throws -> StateVerdict {
+    private func reload(_ member: Member, _ intent: FileInput.Intent = .apply) throws -> StateVerdict {
         try member.files.read(against: state)
         var submission = StateSubmission()
-        (submission.edits, submission.traits) = (member.files.edits, leader.files.traits)
+        submission.traits = leader.files.traits
+        if state.origin(members: members) == .own {
+            submission.inputs = member.files.inputs(
+                [.identities: intent, .accounts: intent, .settings: intent],
+                for: state
+            )
+        }
+        submission.commands = try member.files.queue.commands()
         submission.offers = try member.files.offers(to: state, revocationLists: [:])
-        submission.bases = member.files.bases(of: submission.edits)
         submission.declarations = member.files.settledDeclarations
         let context = StateMerge.Context(
             members: members,
             submissions: [submission],
-            files: leader.files,
+            files: state.origin(members: members) == .own ? leader.files : member.files,
             submitter: "one",
             time: shard.now
         ) {
@@ -98,7 +111,6 @@ import Transport
         shard.run()
         state = try CellState(rows: rows)
         #expect(state == merge.state)
-        member.files.settle(submission.edits.filter { merge.verdict.invalid[$0.key] == nil })
         try follow(member)
         return merge.verdict
     }
@@ -114,73 +126,102 @@ import Transport
         Set(try follow(member).node.accounts.flatMap(\.keys).map(\.id))
     }
 
-    @Test func editsOfOneAccountOnTwoMembersMerge() throws {
-        let old = try leader.addKey(first)
-        try reload(leader)
-        try follow(standby)
-        try IdentityFile.edit(standby.identities) { $0.accounts[0].keys[0].active = false }
-        let new = try leader.addKey(first)
-        try reload(leader)
-        #expect(try keys(standby) == [old, new])
-        try standby.restart()
-        #expect(try reload(standby).applied == ["access key \(old): removed"])
-        #expect(try keys(leader) == [new])
-        #expect(try IdentityFile.load(leader.identities).entries() == IdentityFile.load(standby.identities).entries())
-    }
-
-    /// Does what a route of the admin API does on the leader.
-    @discardableResult
-    private func change(_ account: String, _ action: TenantChange.Action) throws -> TenantOutcome {
-        let change = TenantChange(try #require(AccountID(account)), action)
-        let draft = try leader.files.draft(change, on: state) { _ in true }
+    private func command<Value>(_ body: (inout TenantBook) throws -> Value) throws -> Value {
+        let draft = try leader.files.draft(on: state, by: "user ada", at: shard.now, body)
         store.configure(try state.rowChanges(to: draft.state)) { _ in }
         shard.run()
         state = draft.state
-        try follow(leader)
         return draft.outcome
     }
 
-    @Test(arguments: [true, false]) func aRouteAndAWaitingEditOfOneAccountBothCount(isOnLeader: Bool) throws {
-        let quotas = [QuotaChange(name: "queues", value: 1), QuotaChange(name: "connections", value: 1)]
-        let add = TenantChange.Action.add(.init(name: "shop", organization: nil, quotas: quotas, clientToken: "token"))
-        let key = try #require(try change(first, add).key)
-        #expect(try keys(standby) == [key.id] && change(first, add).key?.secret == key.secret)
-        let member = isOnLeader ? leader : standby
-        let second = try member.addKey(first)
-        try IdentityFile.edit(member.identities) {
-            $0.accounts[0].organization = .init(id: "o-1", paths: [])
-            $0.accounts[0].quotas = ["queues": 1, "callsPerSecond": 2]
-        }
-        try change(first, .setQuotas([.init(name: "queues", value: 3), .init(name: "storedMegabytes", value: 4)]))
-        try member.restart()
-        #expect(try reload(member).stale == [])
-        for one in [leader, standby] {
-            #expect(try keys(one) == [key.id, second])
-            let account = try IdentityFile.load(one.identities).accounts[0]
-            #expect(account.name == "shop" && account.organization?.id == "o-1")
-            #expect(account.quotas == ["queues": 3, "storedMegabytes": 4, "callsPerSecond": 2])
-        }
+    /// Adds a tenant as a command does, and returns the ID of its key.
+    private func add(_ account: String) throws -> String {
+        let change = TenantChange(try #require(AccountID(account)), .add(.init(name: nil, organization: nil)))
+        return try #require(try command { try $0.apply(change) { _ in true } }.key).id
     }
 
-    @Test func aWaitingEditDoesNotBringBackATenantThatARouteHasRemoved() throws {
-        for account in [first, second] { try change(account, .add(.init(name: nil, organization: nil))) }
-        try follow(standby)
+    @Test func aFileAndACommandEachKeepTheFieldsOfTheOther() throws {
         try standby.addKey(first)
         try IdentityFile.edit(standby.identities) { $0.accounts[0].quotas = ["queues": 1] }
-        #expect(try change(first, .remove).isChanged)
-        #expect(try reload(standby).stale.count == 2)
-        #expect(try follow(leader).node.accounts.map(\.id.description) == [second])
+        try reload(standby)
+        try command { $0.file.accounts[0].quotas = ["queues": 3, "storedMegabytes": 4] }
+        try IdentityFile.edit(standby.identities) { $0.accounts[0].organization = .init(id: "o-1", paths: []) }
+        #expect(try reload(standby).invalid.isEmpty)
+        try IdentityFile.edit(standby.identities) { $0.accounts[0].quotas = ["queues": 2] }
+        #expect(try reload(standby).invalid.values.first?.contains("a command has set `quotas.queues`") == true)
+        try reload(standby, .confirm)
+        let account = try IdentityFile(entries: state.entries).accounts[0]
+        #expect(account.organization?.id == "o-1" && account.quotas == ["queues": 2, "storedMegabytes": 4])
     }
 
-    @Test func theFilesOfANewMemberChangeNothing() throws {
+    @Test func theSameFileAgainRemovesNoTenantOfACommand() throws {
+        let made = try add(second)
+        let own = try standby.addKey(first)
+        let text = try TextFile.read(standby.identities)
+        try reload(standby)
+        for member in [standby, leader, standby] {
+            try DurableFile.write(text, to: member.identities)
+            #expect(try reload(member).applied.isEmpty && keys(member) == [made, own])
+            #expect(try TextFile.read(member.identities) == text)
+        }
+    }
+
+    @Test func aCommandRevokesAKeyOfTheConfigurationForGood() throws {
+        try standby.configure(declared)
+        try reload(standby)
+        try command { $0.inactive = ["AKIAFILE"] }
+        #expect(try reload(standby, .overwrite).applied.isEmpty && keys(standby).isEmpty)
+        try command { $0.inactive = [] }
+        #expect(try keys(standby) == ["AKIAFILE"])
+        try command { $0.declared[0].keys = [] }
+        try leader.configure(declared)
+        for member in [standby, leader] { try reload(member, .overwrite) }
+        #expect(try keys(standby).isEmpty && standby.files.differences(from: state).isEmpty)
+        try standby.configure(declared.replacing("a-secret", with: "another-secret"))
+        #expect(try reload(standby).applied == ["access key AKIAFILE: added"])
+        #expect(state.settingsHistory.map(\.after).suffix(4) == [#""inactive""#, #""active""#, nil, #""active""#])
+    }
+
+    @Test func aCommandOnAStoppedMemberRunsOnce() throws {
+        let id = try add(first)
+        let draft = try standby.files.draft(on: state, by: "a command", at: shard.now) {
+            try $0.file.changeKey(id, isActive: false)
+        }
+        try standby.files.queue.add(ownerOf: nil) { draft.command }
+        let queued = try standby.files.queue.commands()
+        try reload(standby)
+        #expect(try keys(leader).isEmpty && standby.files.queue.isEmpty && queued.allSatisfy(state.hasRun))
+    }
+
+    @Test func theFilesOfANewMemberChangeNothingThatTheCellHas() throws {
         let id = try leader.addKey(first)
         try reload(leader)
         let new = try Member(key: key, declared + "\nmaximumHops: 2")
-        try new.addKey(second)
+        try IdentityFile.edit(new.identities) {
+            $0.accounts = [.init(id: first, name: "shop", keys: [], principals: [])]
+        }
         #expect(try reload(new).applied.isEmpty && keys(new) == [id])
-        #expect(try IdentityFile.load(new.identities + ".before-takeover").accounts.map(\.id) == [second])
         #expect(new.files.differences(from: state).contains("maximumHops: only in the file"))
-        #expect(throws: IdentityFile.Failure.self) { try new.files.leave(self.state) }
+    }
+
+    @Test func aFileOfTheFormerReleaseCountsAsMadeByCommands() throws {
+        let ids = [try add(first), try add(second)]
+        let upgraded = try Member(key: key)
+        var file = try IdentityFile(entries: state.entries)
+        let record = try CanonicalJSON.encode(["entries": file.entries()])
+        try DurableFile.write(record, to: upgraded.directory + "/cell/baseline.json")
+        try DurableFile.write("V1", to: upgraded.directory + "/identities.version")
+        // A command of that release has edited the file, and nobody has reloaded.
+        file.cellVersion = "V1"
+        file.accounts[0].keys[0].active = false
+        try IdentityFile.edit(upgraded.identities) { $0 = file }
+        try upgraded.restart()
+        try reload(upgraded)
+        #expect(try keys(leader) == [ids[1]])
+        #expect(!FileManager.default.fileExists(atPath: upgraded.directory + "/cell/baseline.json"))
+        try IdentityFile.edit(upgraded.identities) { $0 = IdentityFile() }
+        let verdict = try reload(upgraded, .confirm)
+        #expect(try verdict.applied.isEmpty && verdict.invalid.isEmpty && keys(leader) == [ids[1]])
     }
 
     @Test(arguments: [nil, "", "{", #"{"version": 2, "accounts": []}"#])
@@ -222,11 +263,11 @@ import Transport
         #expect(try follow(leader).problems[.sealingKey] != nil && keys(leader) == [id])
     }
 
-    @Test func aRefusedAccountStaysInItsFile() throws {
+    @Test func aRefusedAccountIsOfferedAgain() throws {
         try standby.addKey("000000000000")
         try standby.addKey(first)
         #expect(try reload(standby).invalid.count == 2 && keys(leader).count == 1)
-        #expect(try IdentityFile.load(standby.identities).entryCount == 4)
+        #expect(try reload(standby).invalid.count == 2)
     }
 
     @Test func declaredSecretsAreReplicatedSealed() throws {
@@ -273,7 +314,8 @@ import Transport
         #expect(shared.node.keptLetters.retention == .seconds(3 * 86_400) && shared.node.strictCompatibility)
         #expect(shared.problems.isEmpty)
         try standby.configure("")
-        try reload(standby)
+        #expect(try reload(standby).invalid.values.first?.contains("an earlier version") == true)
+        try reload(standby, .confirm)
         #expect(try follow(standby).node.keptLetters == KeptLetterSettings())
     }
 
@@ -314,28 +356,17 @@ import Transport
         #expect(try keys(leader) == [id])
     }
 
-    @Test(arguments: [false, true]) func aRestoredCellTakesTheEditsMadeBeforeItsStart(replaysLog: Bool) throws {
-        let leaked = try leader.addKey(first)
-        try leader.addKey(second)
+    @Test(arguments: [false, true]) func aRestoredCellTakesOnlyAnIdentityFileThatIsLater(isLater: Bool) throws {
+        let old = try leader.addKey(first)
         try reload(leader)
-        let restored = try Member(key: key)
-        try DurableFile.write(TextFile.read(leader.identities), to: restored.identities)
-        let later = replaysLog ? [try leader.addKey(first)] : []
+        let copy = try TextFile.read(leader.identities)
+        let new = try leader.addKey(first)
         try reload(leader)
-        var rows: [ConfigurationEntry] = []
-        store.configuration(prefix: "", within: .nodeWithoutLimit) { rows = (try? $0.get()) ?? [] }
-        shard.run()
-        let path = restored.identities
-        #expect(try IdentityFile.restore(path, from: rows, keeping: path + ".former") == replaysLog)
-
-        try IdentityFile.edit(path) { file in
-            file.accounts.removeAll { $0.id == second }
-            file.accounts[0].keys.removeAll { $0.id == leaked }
-        }
+        try IdentityFile.edit(leader.identities) { $0.accounts[0].keys.removeAll { $0.id == old } }
+        if !isLater { try DurableFile.write(copy, to: leader.identities) }
         members = [2]
-        try reload(restored)
-        #expect(try keys(restored) == Set(later))
-        #expect(try follow(leader).node.accounts.map(\.id.description) == [first])
+        for _ in 0..<2 { try reload(leader) }
+        #expect(try keys(leader) == (isLater ? [new] : [old, new]))
     }
 
     @Test func aRestoredCellTakesNoRevokedKeyFromAnOutdatedFile() throws {
@@ -350,32 +381,30 @@ import Transport
         #expect(try keys(leader).isEmpty)
     }
 
-    @Test func anEarlierCopyOfTheIdentityFileUndoesNothing() throws {
+    @Test func anEarlierIdentityFileNeedsConsentAndBringsNoSecretBack() throws {
         try leader.addKey(first)
         try reload(leader)
         let copy = try TextFile.read(leader.identities)
-        try IdentityFile.edit(leader.identities) { $0.accounts[0].keys = [] }
-        let id = try leader.addKey(second)
+        try IdentityFile.edit(leader.identities) { file in
+            file.accounts[0].keys = []
+            file.accounts[0].name = "shop"
+        }
         try reload(leader)
         try DurableFile.write(copy, to: leader.identities)
         try leader.restart()
-        #expect(try reload(leader).applied.isEmpty && keys(leader) == [id] && leader.files.outdatedCopy != nil)
-        #expect(try TextFile.read(leader.identities + ".outdated") == copy)
-
-        var deliberate = try IdentityFile.load(leader.identities + ".outdated")
-        deliberate.cellVersion = nil
-        try IdentityFile.edit(leader.identities) { $0 = deliberate }
-        try reload(leader)
-        #expect(try keys(standby) == [deliberate.accounts[0].keys[0].id])
+        let verdict = try reload(leader)
+        #expect(verdict.applied.isEmpty && verdict.invalid.count == 2)
+        #expect(try reload(leader, .confirm).applied == ["account \(first): changed"] && keys(leader).isEmpty)
     }
 
-    @Test func aRecreatedIdentityFileOnlyAdds() throws {
-        let old = try standby.addKey(first)
+    @Test func removingATenantWithDataNeedsConsent() throws {
+        try standby.addKey(first)
         try reload(standby)
-        try FileManager.default.removeItem(atPath: standby.identities)
-        let new = try standby.addKey(second)
-        try reload(standby)
-        #expect(try keys(leader) == [old, new] && IdentityFile.load(standby.identities).accounts.count == 2)
+        try IdentityFile.edit(standby.identities) {
+            $0.accounts[0].id = second; $0.accounts[0].keys = []
+        }
+        #expect(try reload(standby).invalid.keys.sorted() == ["identity/\(first)"] && keys(leader).isEmpty)
+        #expect(try reload(standby, .confirm).applied == ["account \(first): removed"])
     }
 
     @Test func aMemberWithoutTenantsCanStartAlone() throws {
@@ -430,7 +459,7 @@ import Transport
         // A clone stays out of the bucket before the edit is submitted.
         try configure(standby, offsite: nil)
         #expect(try follow(standby).node.offsite == nil && follow(standby).problems[.settings] != nil)
-        try reload(standby)
+        try reload(standby, .confirm)
         #expect(try follow(leader).node.offsite == nil && follow(standby).problems.isEmpty)
     }
 
@@ -446,7 +475,7 @@ import Transport
         #expect(try follow(standby).node.offsite?.bucket.credentials?.id == "OWN")
         // Tidying the file does not end the backup.
         try configure(standby, offsite: nil)
-        try reload(standby)
+        try reload(standby, .confirm)
         #expect(try follow(standby).node.offsite?.bucket.credentials?.id == "CELL")
         try configure(standby, offsite: "suspended: true")
         #expect(try follow(standby).node.offsite == nil && follow(standby).problems[.settings] != nil)

@@ -77,13 +77,9 @@ import Testing
     }
 
     /// People start the node of the package before it has an account.
-    @Test func aNodeWithoutAnIdentityFileTellsHowToMakeIt() throws {
+    @Test func aNodeNeedsNoIdentityFile() throws {
         _ = try open(identities)
-        let error = #expect(throws: ConfigurationFile.Invalid.self) {
-            try ConfigurationFile.load(path("main.yaml"))
-        }
-        let problem = "it does not exist: 'busbar tenant add ACCOUNT' makes it with a first account"
-        #expect(error?.file == path("identities.json") && error?.problems == [problem])
+        #expect(try ConfigurationFile.load(path("main.yaml")).accounts.isEmpty)
     }
 
     @Test func anAccountThatTheCertificateDoesNotCoverChangesNothing() throws {

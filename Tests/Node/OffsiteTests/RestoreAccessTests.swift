@@ -96,7 +96,7 @@ import Testing
             ? [
                 ["identity/account/\(a)": account(a), "identity/account/\(b)": account(b)],
                 ["identity/account/\(b)": nil, "identity/account/\(c)": account(c)],
-            ] : [[IdentityMirror.row: file(a, b)], [IdentityMirror.row: file(a, c)]]
+            ] : [["identity/file": file(a, b)], ["identity/file": file(a, c)]]
         let (leaving, copying) = (#"{"to":"west","phase":"leaving"}"#, #"{"to":"west","phase":"copying"}"#)
         let (rows, notes) = try goBack(
             from: identities[0].merging([key: "{}", role: "{}", tenantKey: "{}", "move/\(b)": copying]) { $1 },
@@ -119,27 +119,11 @@ import Testing
         #expect(rows[key] == nil && rows[row] == erased)
     }
 
-    @Test func aSingleNodesIdentityFileFollowsItsChangesIntoTheCopy() throws {
-        let (shard, path, store) = (VirtualShard(), rig.folder + "/identities.json", try #require(rig.store))
-        let mirror = IdentityMirror(of: path, store: store, side: InlineWork(), clock: shard)
-        for text in [file(a, b), file(a), "{"] {
-            try DurableFile.write(text, to: path)
-            mirror.update()
-            try rig.write(["row": "follows the mirror's write"])
-        }
-        var node = NodeConfiguration()
-        node.identities = .init(file: rig.data + "/identities.json")
-        let restore = try rig.restore()
-        restore.settle = NodeAdaptation(node, wrapped: rig.wrapped, opens: { _ in true }, warn: { _ in }).settle
-        _ = try restore.restoreLatest()
-        #expect(try IdentityFile.load(rig.data + "/identities.json").accounts.map(\.id) == [a])
-    }
-
-    /// After `cell go-alone`, or after a single node has become a cell, the store has the identities of both times.
+    /// A store of 0.5.0 can have the identities of a cell and those of a single node. Only the latter need their file.
     @Test(arguments: [false, true], [false, true])
     func theLatestIdentitiesCountWhicheverKitRestoresThem(isOfCell: Bool, isKitOfCell: Bool) throws {
         try rig.write([
-            "identity/account/\(a)": account(a), "identity/version": "V1", IdentityMirror.row: file(b),
+            "identity/account/\(a)": account(a), "identity/version": "V1", "identity/file": file(b),
             "cell-state/entry/cell/members": isOfCell ? "1 2 3" : nil,
         ])
         let path = rig.folder + "/identities.json"
@@ -150,9 +134,7 @@ import Testing
         let restore = try rig.restore()
         restore.settle = NodeAdaptation(node, wrapped: rig.wrapped, opens: { _ in true }, warn: { _ in }).settle
         _ = try restore.restoreLatest()
-        #expect(try IdentityFile.load(path).accounts.map(\.id) == [isOfCell ? a : b])
-        // Otherwise a member would replace the file by the rows.
-        #expect(IdentityFile.cellVersion(ofFile: path) == "V1")
+        #expect(try IdentityFile.load(path).accounts.map(\.id) == [isOfCell ? c : b])
     }
 
     @Test func aKitFromBeforeARotationAndForAnotherHostFitsTheCopy() throws {

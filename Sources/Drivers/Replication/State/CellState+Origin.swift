@@ -44,6 +44,9 @@ extension CellState {
     }
 
     private mutating func begin(with files: [StateEdit]) {
+        forgetFiles(of: .settings)
+        // The accounts of a single node follow its file already.
+        let files: [StateEdit] = files.filter { !hasAdoptedFiles || !FileSource.accounts.contains($0.key) }
         initialize(with: files) { Self.declaredKind(of: $0) != nil }
         for setting in ledger.held { set(setting.key, to: setting.value) }
         ledger.file = nil
@@ -62,6 +65,7 @@ extension CellState {
             }
         )
         set(Self.restoredKey, to: "")
+        for source in FileSource.allCases { forgetFiles(of: source) }
     }
 
     /// `user`, `role`, `key` or `certificate` for an entry within a declared account.

@@ -55,7 +55,7 @@ package struct CellState: Codable, Equatable, Sendable {
         }
         history.revision += 1
         for key in former.keysDiffering(from: entries) {
-            guard let value = former[key] else { continue }
+            guard let value = former[key], !key.utf8.starts(with: Declaration.prefix.utf8) else { continue }
             history.retired.append(History.Retired(digest: Self.digest(key, value), revision: revision))
         }
         if let forgotten = history.retired.dropLast(History.capacity).last {
@@ -89,7 +89,7 @@ package struct CellState: Codable, Equatable, Sendable {
     }
 
     /// FNV-1a. A collision only rejects an edit.
-    private static func digest(_ key: String, _ value: String) -> UInt64 {
+    static func digest(_ key: String, _ value: String) -> UInt64 {
         "\(key)\n\(value)".utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
     }
 }

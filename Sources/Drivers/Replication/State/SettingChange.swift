@@ -4,6 +4,8 @@ import SansIO
 /// A record in the history of the settings.
 package struct SettingChange: Equatable, Sendable {
     package static let key: String = "cell/settingsHistory"
+    /// The changes of identities have their own entry, so that they do not push out those of settings.
+    package static let identitiesKey: String = "cell/identityHistory"
     /// The number of records that the history keeps.
     package static let capacity: Int = 200
 
@@ -65,15 +67,20 @@ package struct SettingChange: Equatable, Sendable {
 }
 
 extension CellState {
-    /// The latest changes of settings, oldest first.
+    /// The latest changes of settings and of identities, oldest first.
     package var settingsHistory: [SettingChange] {
-        entries[SettingChange.key].flatMap(JSONValue.object(in:))?["changes"]?.array?.compactMap(SettingChange.init)
-            ?? []
+        let identities: [SettingChange] = records(at: SettingChange.identitiesKey)
+        guard !identities.isEmpty else { return records(at: SettingChange.key) }
+        return (records(at: SettingChange.key) + identities).sorted { $0.time < $1.time }
     }
 
-    mutating func record(_ changes: [SettingChange]) {
+    private func records(at key: String) -> [SettingChange] {
+        entries[key].flatMap(JSONValue.object(in:))?["changes"]?.array?.compactMap(SettingChange.init) ?? []
+    }
+
+    mutating func record(_ changes: [SettingChange], at key: String = SettingChange.key) {
         guard !changes.isEmpty else { return }
-        let kept: [JSONValue] = (settingsHistory + changes).suffix(SettingChange.capacity).map(\.json)
-        set(SettingChange.key, to: JSONValue.object(["changes": .array(kept)]).text)
+        let kept: [JSONValue] = (records(at: key) + changes).suffix(SettingChange.capacity).map(\.json)
+        set(key, to: JSONValue.object(["changes": .array(kept)]).text)
     }
 }

@@ -74,8 +74,7 @@ package final class BackupEndpoint {
     /// Files with secrets that are not, such as the key ring and the sealing key, are left out.
     package static func others(_ configuration: NodeConfiguration) -> [String] {
         guard let file = configuration.identities?.file else { return [] }
-        // A member has no file before the first tenant, and its store has the identities anyway.
-        guard configuration.cellMembers == nil || FileManager.default.fileExists(atPath: file) else { return [] }
+        guard FileManager.default.fileExists(atPath: file) else { return [] }
         let path = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
         let data = URL(fileURLWithPath: configuration.dataDirectory).resolvingSymlinksInPath().path + "/"
         return path.hasPrefix(data) ? [String(path.dropFirst(data.count))] : []

@@ -12,6 +12,7 @@ extension MemberState {
     func prepareTakeover(rows: [ConfigurationEntry], term: UInt64) throws -> NodeConfiguration {
         let stored = try CellState(rows: rows, known: state)
         (state, version) = (stored, StateVersion(term: term, revision: stored.revision))
+        leaderTakesInputs = true
         ReloadLog.writeChanges(try reload(for: .start).report, to: log)
         let next = merge(try nextRequest().submission, into: stored).state
         uncommitted = next.revision == stored.revision ? nil : next
@@ -87,7 +88,7 @@ extension MemberState {
 
     func merge(_ submission: StateSubmission, from member: String? = nil, into state: CellState) -> StateMerge {
         let submissions = [standing] + (leader?.requests(of: memberNames).map(\.submission) ?? [])
-        let context = StateMerge.Context(
+        var context = StateMerge.Context(
             members: memberIDs,
             submissions: submissions,
             files: files,
@@ -95,6 +96,7 @@ extension MemberState {
             time: .system,
             covers: local.coverage
         )
+        if let node = leader?.node { context.hasData = node.dataCheck() }
         return StateMerge(submission, into: state, context)
     }
 }

@@ -59,29 +59,35 @@ extension MemberState {
     )
         throws -> GuardedMerge
     {
-        let configured: [StateEdit] = submission.edits.filter { EntryKind.isConfigured($0.key) }
-        var admitted: StateSubmission = submission
-        var refusals: [String: String] = [:]
-        var unconfirmed: String?
-        if !configured.isEmpty, submission.isConfirmed != true {
-            let origin: SettingsChange.Origin = submission.dropsUnusedLists ? .command : .edit
-            let harms: [SettingsChange.Harm] = try leader.node.harms(from: former, to: applying(configured, to: former))
-                .filter { $0.needsConsent(from: origin) }
-            for edit in configured {
-                let own: SettingsChange.Harm? = harms.first { $0.setting == SettingKey.name(of: edit.key) }
-                refusals[edit.key] = own?.refusal
-                if origin == .command, !harms.isEmpty { refusals[edit.key] = "the overwrite is not confirmed" }
-            }
-            admitted.edits.removeAll { refusals[$0.key] != nil }
-            if origin == .command, !harms.isEmpty {
-                admitted.dropsUnusedLists = false
-                unconfirmed = ChangePlan(harms, from: origin).unconfirmed.text
-            }
+        let trial: StateMerge = merge(submission, from: member, into: former)
+        let inputs: [FileInput] = (submission.inputs ?? []).filter { $0.intent > .note }
+        let keys: [String] = (submission.edits.map(\.key) + inputs.flatMap(\.changes.keys)).filter(
+            EntryKind.isConfigured
+        )
+        guard !keys.isEmpty, submission.isConfirmed != true else {
+            return GuardedMerge(merge: trial, verdict: trial.verdict)
         }
+        let origin: SettingsChange.Origin = submission.dropsUnusedLists ? .command : .edit
+        let harms: [SettingsChange.Harm] = try leader.node.harms(from: former, to: trial.state)
+            .filter { $0.needsConsent(from: origin) }
+        guard !harms.isEmpty else { return GuardedMerge(merge: trial, verdict: trial.verdict) }
+        var refusals: [String: String] = [:]
+        for key in keys {
+            let own: SettingsChange.Harm? = harms.first { $0.setting == SettingKey.name(of: key) }
+            refusals[key] = origin == .command ? "the overwrite is not confirmed" : own?.refusal
+        }
+        var admitted: StateSubmission = submission
+        admitted.edits.removeAll { refusals[$0.key] != nil }
+        admitted.inputs = submission.inputs?.map { input in
+            var input: FileInput = input
+            input.changes = input.changes.filter { refusals[$0.key] == nil }
+            return input
+        }
+        admitted.dropsUnusedLists = false
         let merge: StateMerge = merge(admitted, from: member, into: former)
         var verdict: StateVerdict = merge.verdict
         verdict.invalid.merge(refusals) { $1 }
-        verdict.unconfirmed = unconfirmed
+        if origin == .command { verdict.unconfirmed = ChangePlan(harms, from: origin).unconfirmed.text }
         return GuardedMerge(merge: merge, verdict: verdict)
     }
 }

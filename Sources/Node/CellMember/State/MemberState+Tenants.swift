@@ -23,15 +23,12 @@ extension MemberState {
     }
 
     /// Returns once a quorum has the change, and the node uses it.
-    func apply(_ change: TenantChange) throws -> TenantOutcome {
-        try self.change(by: "a command") { try $0.apply(change, covers: local.coverage) }
-    }
-
     func change<Value>(by author: String, _ body: (inout TenantBook) throws -> Value) throws -> Value {
         guard uncommitted == nil, let leader, let former = state else {
             throw StateFailure.unavailable("the leader cannot store changes at the moment")
         }
-        let draft: TenantDraft<Value> = try files.draft(on: former, body)
+        files.readKeys()
+        let draft: TenantDraft<Value> = try files.draft(on: former, by: author, at: .system, body)
         if draft.state.revision != former.revision {
             try leader.commit(draft.state, after: former)
             state = draft.state

@@ -13,7 +13,7 @@ final class MemberState {
     enum Occasion: Comparable, Sendable {
         /// Nothing is submitted.
         case idle
-        /// A start or a takeover submits edits of the identity file and the key ring, and proposes those of the configuration file.
+        /// A start or a takeover submits commands and edits of the identity file and the key ring, and proposes those of the configuration file.
         case start
         /// A reload submits all edits.
         case reload
@@ -37,6 +37,12 @@ final class MemberState {
     private var due: Occasion = .start
     /// Whether the operator has agreed to the harm that the present reload does.
     private var isConfirmed: Bool = false
+    /// False while the leader runs 0.5.0, which only takes plain edits.
+    var leaderTakesInputs: Bool = true
+    /// The commands in the last request.
+    private var submitted: [IdentityCommand] = []
+    /// What the cell can note of the files, because it agrees with them.
+    private var notes: [FileInput] = []
     /// What every request repeats.
     private(set) var standing: StateSubmission = StateSubmission()
     /// The files that cannot be kept up to date.
@@ -70,7 +76,6 @@ final class MemberState {
         due = max(due, occasion)
         try refresh()
         report.refused += files.errors.filter { !report.refused.contains($0) }
-        if occasion >= .reload, let refusal = files.outdatedCopy.take() { report.refused.append(refusal) }
         if state == nil {
             report.refused += (reading?.problems ?? []).map { .init(file: files.file, reason: $0.description) }
         }
@@ -117,32 +122,59 @@ final class MemberState {
         if fingerprint != presentFingerprint || nextCheck.map({ $0 <= .now }) == true { try refresh() }
         var submission = standing
         submission.isConfirmed = isConfirmed ? true : nil
-        let direct = due == .idle ? [] : files.edits.filter { !EntryKind.isConfigured($0.key) }
-        switch due {
-        case .idle: break
-        case .start:
+        // The first leader's files begin the state.
+        let isInitialized: Bool = state.origin(members: memberIDs) == .own
+        var inputs: [FileInput] = isInitialized ? notes : []
+        submitted = []
+        if due != .idle {
+            if isInitialized { inputs = files.inputs(intents, for: state) }
+            submitted = Array(waitingCommands().filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
+            submission.edits = files.edits.filter { $0.key == EntryKind.ringKey }
+        }
+        if due == .start {
             standing.proposals = files.edits.filter { EntryKind.isConfigured($0.key) } + files.initialProposals
-            (submission.edits, submission.proposals) = (direct, standing.proposals)
-        case .reload: submission.edits = files.edits
-        case .overwrite:
-            submission.edits = direct + files.overwriting(state)
-            for index in direct.indices where direct[index].key == EntryKind.ringKey {
-                submission.edits[index].since = nil
-            }
+            submission.proposals = standing.proposals
+        } else if due == .overwrite {
+            for index in submission.edits.indices { submission.edits[index].since = nil }
             submission.dropsUnusedLists = true
         }
-        if !submission.edits.isEmpty { submission.bases = files.bases(of: submission.edits) }
+        if leaderTakesInputs {
+            submission.inputs = inputs
+            submission.commands = submitted
+        } else if due != .idle {
+            submission.edits += files.plainEdits(inputs, submitted, for: state)
+        }
         return StateRequest(version: version, submission: submission)
+    }
+
+    private var intents: [FileSource: FileInput.Intent] {
+        let own: FileInput.Intent = isConfirmed ? .confirm : .apply
+        let configured: FileInput.Intent = due == .overwrite ? .overwrite : due == .reload ? own : .note
+        return [.identities: own, .accounts: configured, .settings: configured]
+    }
+
+    /// A queue that cannot be read must not keep the member from following its cell. It shows among the ``writeFailures``.
+    private func waitingCommands() -> [IdentityCommand] {
+        do { return try files.queue.commands() } catch { return [] }
     }
 
     /// Takes the leader's response to a request of this member.
     func receive(_ response: StateResponse, to request: StateRequest) throws {
-        if request.version != nil { due = .idle }
+        // A leader of 0.5.0 has ignored the inputs, so they are due again.
+        let isIgnored: Bool = leaderTakesInputs && response.takesInputs != true
+        if request.version != nil, !isIgnored { due = .idle }
+        if !leaderTakesInputs {
+            try files.queue.remove(
+                submitted.filter { $0.changes.allSatisfy { response.verdict.invalid[$0.key] == nil } }
+            )
+        }
+        leaderTakesInputs = response.takesInputs == true
         let (submission, verdict) = (request.submission, response.verdict)
         let settled =
             submission.edits.filter { verdict.invalid[$0.key] == nil }
             + submission.proposals.filter { verdict.stale.contains($0.key) }
         files.settle(settled)
+        standing.proposals.removeAll { verdict.stale.contains($0.key) }
         if let update = response.update {
             var entries = update.isComplete ? [:] : state?.entries ?? [:]
             for (key, value) in update.entries { entries[key] = value }
@@ -159,10 +191,7 @@ final class MemberState {
                 EntryKind(key: key) != .identity ? "; `busbar config reload --overwrite` applies it anyway" : ""
             return (key: key, value: "the cell has changed or removed this since the file was edited" + advice)
         }
-        return (stale + verdict.invalid.sorted { $0.key < $1.key }).map { key, reason in
-            let file = EntryKind(key: key) == .identity ? files.configuration.identities?.file : nil
-            return ReloadRefusal(file: file ?? files.file, entry: StateChanges.subject(of: key), reason: reason)
-        }
+        return files.refusals(verdict.invalid.merging(stale.map { ($0.key, $0.value) }) { first, _ in first })
     }
 
     /// Compares the files with the state, updates them, and puts the state in force.
@@ -172,11 +201,8 @@ final class MemberState {
         nextCheck = .now + .seconds(2)
         local.noteRenewedCertificates()
         try local.useRevocationLists(of: state)
-        let wasOutdated = files.outdatedCopy != nil
         try files.read(against: state)
-        if !wasOutdated, let refusal = files.outdatedCopy {
-            log.warning("the identity file is restored", metadata: ["reason": "\(refusal)"])
-        }
+        notes = files.inputs([.identities: .note, .accounts: .note, .settings: .note], for: state)
         let lists = local.revocationLists
         standing.offers = try files.offers(
             to: state,

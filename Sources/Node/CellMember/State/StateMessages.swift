@@ -34,6 +34,8 @@ struct StateResponse: Codable, Sendable {
     var needsRestart: [String]
     /// Whether every reachable standby has applied this version.
     var isPropagated: Bool
+    /// A leader of 0.5.0 sends none.
+    var takesInputs: Bool? = true
 }
 
 /// Why a member cannot exchange state with the leader.

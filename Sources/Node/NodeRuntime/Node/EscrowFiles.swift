@@ -6,8 +6,6 @@ import SansIO
 /// Reads the files of the escrow for a `KitKeeper`, and tells it when they or the record of this machine's kit change. Operators,
 /// renewals and rotations all write them, so it looks instead of relying on each. Belongs to the shard.
 final class EscrowFiles: EscrowPort {
-    /// Whether the store has a copy of a single node's identity file.
-    private let storesIdentities: () -> Bool
     private let file: String
     private let side: any SidePort
     private let clock: any ClockPort
@@ -17,20 +15,18 @@ final class EscrowFiles: EscrowPort {
     private var versions: [Int] = []
     private var isStopped: Bool = false
 
-    init(of file: String, side: any SidePort, clock: any ClockPort, storesIdentities: @escaping () -> Bool) {
-        self.storesIdentities = storesIdentities
+    init(of file: String, side: any SidePort, clock: any ClockPort) {
         self.file = file
         self.side = side
         self.clock = clock
     }
 
     func read(group: GroupRecord?, completion: @escaping (Result<[UInt8], any Error>) -> Void) {
-        side.run { [file, isStored = storesIdentities()] in
+        side.run { [file] in
             Result {
                 try EscrowReading(
                     configuration: file,
                     environment: ProcessInfo.processInfo.environment,
-                    storesIdentities: isStored,
                     group: group
                 )
             }

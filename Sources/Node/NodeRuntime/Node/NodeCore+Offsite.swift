@@ -53,11 +53,6 @@ extension NodeCore {
         )
         ports.clearRestored = clearRestored
         ports.switching = switchPorts(log: log)
-        // A cell has its identities in the store.
-        if !ports.isOfCell, identityMirror == nil, let file = configuration.identities?.file {
-            identityMirror = IdentityMirror(of: file, store: store, side: side, clock: router.clock)
-            identityMirror?.start()
-        }
         let policy = UploadPolicy(interval: settings.interval, retention: settings.retention)
         let uploader: UploadThreads = UploadThreads(
             Uploader(incarnation, policy: policy, ports: ports, writer: .random(in: .min ... .max), log: TrustLog(log))

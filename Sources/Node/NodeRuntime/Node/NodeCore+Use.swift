@@ -35,6 +35,28 @@ extension RunningNode {
         return change.harms(in: use)
     }
 
+    /// Tells whether an account has resources or events. It blocks at its first call. If the store cannot tell, each has.
+    package func dataCheck() -> (String) -> Bool {
+        var found: Result<Set<AccountID>, any Error>?
+        return { [self] account in
+            let result: Result<Set<AccountID>, any Error> = found ?? Result { try accountsWithData() }
+            found = result
+            guard case .success(let accounts) = result, let id = AccountID(account) else { return true }
+            return accounts.contains(id)
+        }
+    }
+
+    private func accountsWithData() throws -> Set<AccountID> {
+        let storing: [AccountID] = try eventLoop.submit { [core] in
+            let router = core.value.router
+            return router.catalog.state.accounts.filter { account in
+                let use = router.ledger[account]
+                return use.ownBytes + use.archivedBytes + use.keptBytes > 0
+            }
+        }.wait()
+        return try Set(storing).union(accounts(in: configuration.regions).keys)
+    }
+
     /// Finds who has rows `PREFIX/REGION/ACCOUNT/…`. It reads one row for each account.
     private func accounts(in regions: [String]) throws -> [AccountID: Set<String>] {
         guard !regions.isEmpty else { return [:] }

@@ -66,10 +66,9 @@ package final class NodeCore {
     let shard: any EventLoop
     /// Nil before the start.
     var offsiteControl: OffsiteControl?
-    var identityMirror: IdentityMirror?
     /// Nil without a configuration file.
     lazy var escrowFiles: EscrowFiles? = file.map { file in
-        EscrowFiles(of: file, side: side, clock: router.clock) { [weak self] in self?.identityMirror != nil }
+        EscrowFiles(of: file, side: side, clock: router.clock)
     }
     /// Nil before the start.
     var control: LeaderControl?
@@ -246,7 +245,6 @@ package final class NodeCore {
         router.ledger.hasSeveralAccounts = tables.accounts.count > 1
         cluster?.accountsChanged()
         fleet?.plane.accountsChanged()
-        identityMirror?.update()
         for fault in decider.directory.faults {
             log.error("a policy cannot be read; whom it is for is refused everything", metadata: ["fault": "\(fault)"])
         }

@@ -12,6 +12,7 @@ package struct NodeProcess {
     private let configuration: NodeConfiguration
     private let file: String?
     private let shared: SingleNodeSettings?
+    private let identities: SingleNodeIdentities?
     private let ready: @Sendable (RunningNode) async -> Void
 
     /// Creates the process of a node.
@@ -20,16 +21,19 @@ package struct NodeProcess {
     ///   - configuration: the node's configuration.
     ///   - file: the file of the configuration, which is read again on SIGHUP; nil to leave the signal alone.
     ///   - settings: those that the configuration has from the file and from commands; nil without a file.
+    ///   - identities: those from which the configuration has its accounts; nil without a file.
     ///   - ready: called once when the node serves.
     package init(
         _ configuration: NodeConfiguration,
         file: String? = nil,
         settings: SingleNodeSettings? = nil,
+        identities: SingleNodeIdentities? = nil,
         ready: @escaping @Sendable (RunningNode) async -> Void = { _ in }
     ) {
         self.configuration = configuration
         self.file = file
         shared = settings
+        self.identities = identities
         self.ready = ready
     }
 
@@ -53,9 +57,16 @@ package struct NodeProcess {
         ) {
             if $1 { node.take($0) } else { node.report($0) }
         }
-        if let file, let hangUps, let shared {
+        if let file, let hangUps, let shared, let identities {
             services.append(
-                ReloadService(node: node, signals: hangUps, file: file, settings: shared, log: settings) {
+                ReloadService(
+                    node: node,
+                    signals: hangUps,
+                    file: file,
+                    settings: shared,
+                    identities: identities,
+                    log: settings
+                ) {
                     asked.yield($0)
                 }
             )

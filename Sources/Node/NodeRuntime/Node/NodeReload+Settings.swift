@@ -19,7 +19,9 @@ extension NodeReload {
     }
 
     var snapshot: SettingsSnapshot {
-        SettingsSnapshot(state: shared.state, editor: shared.editor, pending: shared.pending(in: shared.state))
+        var state: CellState = shared.state
+        state.entries[SettingChange.identitiesKey] = identities.state.entries[SettingChange.identitiesKey]
+        return SettingsSnapshot(state: state, editor: shared.editor, pending: shared.pending(in: shared.state))
     }
 
     /// Continues with what the open store has, and records the edits that the file has had since the last start.

@@ -13,6 +13,7 @@ import NodeCluster
 import NodeSettings
 import NodeSupport
 import Partners
+import Replication
 import Router
 import SansIO
 import Scheduler
@@ -29,7 +30,7 @@ struct NodeReload: Sendable {
     private var local: LocalReload
     /// The settings that are in force, as far as reloads apply them.
     private var settings: FileSettings
-    private var accounts: AccountFiles
+    var identities: SingleNodeIdentities
     private var quotas: [Quota: Int]
     private var issuers: [IssuerSettings]
     private var serviceEvents: [ServiceEventGrant]
@@ -63,7 +64,13 @@ struct NodeReload: Sendable {
         var relay: RelaySettings?
     }
 
-    init(_ node: RunningNode, file: String, shared: SingleNodeSettings, log: LogSettings) {
+    init(
+        _ node: RunningNode,
+        file: String,
+        shared: SingleNodeSettings,
+        identities: SingleNodeIdentities,
+        log: LogSettings
+    ) {
         self.node = node
         self.shared = shared
         self.file = file
@@ -77,7 +84,7 @@ struct NodeReload: Sendable {
             if $1 { node.take($0) } else { node.report($0) }
         }
         settings = node.configuration.settings
-        accounts = AccountFiles(node.configuration, file: file)
+        self.identities = identities
         quotas = node.configuration.accountQuotas
         issuers = node.configuration.issuers
         serviceEvents = node.configuration.serviceEvents
@@ -99,6 +106,7 @@ struct NodeReload: Sendable {
         }
         self = next
         var work = done
+        await saveIdentities(&work.report)
         await saveSettings(problems: work.problems, &work.report)
         if let plan = work.plan { await node.decide(plan, file: file, &work.report) }
         let core = node.core
@@ -146,13 +154,7 @@ struct NodeReload: Sendable {
         if let reading, reading.isSound("offsite") {
             report.applied += settings.take(["offsite"], from: reading.configuration.settings)
         }
-        let former = AccountFacts(accounts.accounts)
-        report.refused += accounts.update(
-            reading,
-            environment: ProcessInfo.processInfo.environment,
-            covers: local.coverage
-        )
-        report.applied += former.changes(to: AccountFacts(accounts.accounts))
+        takeIdentities(isConfirmed: isConfirmed, &report)
         let links = reading.map { applySettings(of: $0, &report) } ?? Links()
         let changed = reading.flatMap { applyServices(of: $0, &report) }
         var missed: ScheduleSettings.Missed?
@@ -160,7 +162,6 @@ struct NodeReload: Sendable {
             missed = reading.configuration.schedules.missed
             report.applied += settings.take(["schedules"], from: reading.configuration.settings)
         }
-        let tables = AccountTables(accounts.accounts, quotas: quotas)
         let plan = reading.flatMap(node.plan)
         var partners: PartnerRegistry?
         if let reading, reading.isSound("partners") {
@@ -178,6 +179,29 @@ struct NodeReload: Sendable {
             offsite: inForce.offsite,
             problems: problems
         )
+    }
+
+    var tables: AccountTables { AccountTables(identities.accounts, quotas: quotas) }
+
+    private mutating func takeIdentities(isConfirmed: Bool, _ report: inout ReloadReport) {
+        let former: AccountFacts = AccountFacts(identities.accounts)
+        var next: SingleNodeIdentities = identities
+        do {
+            try next.take(
+                isConfirmed ? .confirm : .apply,
+                at: .system,
+                covers: local.coverage,
+                hasData: node.dataCheck()
+            )
+            identities = next
+        } catch {
+            return report.refused.append(ReloadRefusal(file: file, reason: "no identity changes: \(error)"))
+        }
+        report.refused += next.refusals.filter { !report.refused.contains($0) }
+        if let problem = next.sealingProblem {
+            report.refused.append(ReloadRefusal(file: file, reason: "identities: \(problem)"))
+        }
+        report.applied += former.changes(to: AccountFacts(next.accounts))
     }
 
     /// Finds the services that are elsewhere from now on; nil if they stay as they are.

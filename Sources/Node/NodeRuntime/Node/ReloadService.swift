@@ -10,6 +10,7 @@ import UnixSignals
 package struct ReloadService: Service {
     private enum Request: Sendable {
         case reload(isConfirmed: Bool, @Sendable (ReloadReport) -> Void)
+        case tenants(SingleNodeTenants.Work)
         case read(CheckedContinuation<SettingsSnapshot, any Error>)
         case plan(SettingsCommand?, CheckedContinuation<ChangePlan, any Error>)
         case write(SettingsCommand, author: String, isConfirmed: Bool, CheckedContinuation<SettingsOutcome, any Error>)
@@ -19,6 +20,7 @@ package struct ReloadService: Service {
     let signals: UnixSignalsSequence
     let file: String
     let settings: SingleNodeSettings
+    let identities: SingleNodeIdentities
     let log: LogSettings
     /// Has the node become something else.
     let become: @Sendable (CellChange) -> Void
@@ -39,7 +41,10 @@ package struct ReloadService: Service {
                 await shutdown.cancelling { for await _ in signals { asked.yield(hangUp) } }
                 asked.finish()
             }
-            var reload = NodeReload(node, file: file, shared: settings, log: log)
+            var reload = NodeReload(node, file: file, shared: settings, identities: identities, log: log)
+            do { try await reload.resumeIdentities() } catch {
+                node.log.error("the stored identities cannot be read", metadata: ["reason": "\(error)"])
+            }
             do { try await reload.resumeSettings() } catch {
                 node.log.error("the stored settings cannot be read", metadata: ["reason": "\(error)"])
             }
@@ -68,6 +73,7 @@ package struct ReloadService: Service {
             let report: ReloadReport = await ServiceManager.own.reloading { await reload.run(isConfirmed: isConfirmed) }
             completion(report)
             return report
+        case .tenants(let work): await work(&reload)
         case .read(let continuation):
             continuation.resume(returning: reload.snapshot)
         case .plan(let command, let continuation):
@@ -113,6 +119,7 @@ package struct ReloadService: Service {
             }
         }
         let admin: AdminEndpoints = node.core.value.admin
+        admin.tenants.keeper = SingleNodeTenants(on: eventLoop) { enqueue(.tenants($0)) }
         admin.routes.serve(\.process) { [own = settings.editor.own] in $1.send(try ProcessView(own)) }
         endpoints.serve(admin.routes) { [weak admin] in admin?.encryption?.keys.status.key }
     }

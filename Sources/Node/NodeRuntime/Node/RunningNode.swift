@@ -71,7 +71,7 @@ package final class RunningNode: Sendable {
         try await eventLoop.submit { core.value.openOwnRotations(file: file, gate: gate, on: eventLoop, log: log) }
             .get()
         try await eventLoop.submit { gate.informWorkers(of: core.value) }.get()
-        try await eventLoop.submit { core.value.admin.keepTenants(in: file) }.get()
+        if file == nil { try await eventLoop.submit { core.value.admin.keepFixedTenants() }.get() }
         let listeners = try await NodeListeners.open(
             configuration,
             peerCertificates: certificates,

@@ -6,8 +6,7 @@ package struct CellConfiguration: Sendable {
     package private(set) var node: NodeConfiguration
     /// Why this member could not serve all of the cell's tenants.
     package private(set) var problems: [UnfitCause: String] = [:]
-    /// The version and the sealing key of the identities, if they were decoded without errors.
-    private var identitySource: [String?]?
+    private let accounts: CellAccounts
 
     /// `covers` tells whether the member's certificate covers an account. Identities that are unchanged since `former` are not decoded
     /// again.
@@ -18,6 +17,7 @@ package struct CellConfiguration: Sendable {
         covers: (AccountID) -> Bool
     ) throws {
         node = files.configuration
+        accounts = try CellAccounts(state, secrets: files.secrets, after: former?.accounts)
         let (entries, secrets) = (state.entries, files.secrets)
         if let error = try SharedSettings.apply(entries, to: &node).first {
             problems[.settings] = "it cannot read a setting of the cell: \(error)"
@@ -43,7 +43,8 @@ package struct CellConfiguration: Sendable {
                 problems[.settings] = "its configuration lacks `\(EntryPath(key).name)`, which the cell uses"
             }
         }
-        try addAccounts(entries, secrets, former)
+        accounts.apply(to: &node)
+        problems.merge(accounts.problems) { $1 }
         if let account = node.accounts.first(where: { !covers($0.id) }) {
             problems[.certificateCoverage] = "its certificate does not cover account \(account.id)"
         }
@@ -63,40 +64,5 @@ package struct CellConfiguration: Sendable {
         guard node.suspendsOffsite || isRemoved else { return }
         node.offsite = nil
         problems[.settings] = "its configuration \(isRemoved ? "has removed" : "suspends") the offsite backup to \(url)"
-    }
-
-    /// An account is hosted even if its secrets are not readable here, so that its events and messages are kept.
-    private mutating func addAccounts(_ entries: [String: String], _ secrets: MemberSecrets, _ former: Self?) throws {
-        node.fileAccounts = try DeclaredEntries.decode(entries).replacingSecrets { key in
-            let secret = secrets.secret(digest: key.secret, in: entries)
-            if secret == nil { problems[.settings] = "it lacks the secret of access key \(key.id)" }
-            return secret
-        }
-        identitySource = [entries[EntryKind.identityVersionKey], secrets.identityKey?.fingerprint]
-        if let former, former.identitySource == identitySource {
-            node.identityAccounts = former.node.identityAccounts
-        } else {
-            try decodeIdentities(entries, secrets)
-        }
-        node.accounts = node.fileAccounts
-        let duplicates =
-            node.accounts.isEmpty ? [] : AccountFacts(node.accounts).shared(with: AccountFacts(node.identityAccounts))
-        node.accounts.merge(node.identityAccounts.without(duplicates))
-    }
-
-    private mutating func decodeIdentities(_ entries: [String: String], _ secrets: MemberSecrets) throws {
-        let file = try IdentityFile(entries: entries)
-        var errors: [FileRemark] = []
-        node.identityAccounts = file.accounts(sealing: secrets.identityKey, remarks: &errors)
-        if let error = errors.first {
-            identitySource = nil
-            problems[error.path.contains(".keys[") ? .sealingKey : .settings] = error.text
-            // A running process keeps a key that works.
-            for key in secrets.sealingKeys.values {
-                var remaining: [FileRemark] = []
-                let accounts = file.accounts(sealing: key, remarks: &remaining)
-                if remaining.count < errors.count { (node.identityAccounts, errors) = (accounts, remaining) }
-            }
-        }
     }
 }

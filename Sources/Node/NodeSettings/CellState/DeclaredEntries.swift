@@ -6,7 +6,7 @@ import EventModel
 ///
 /// The accounts here have digests in place of their secrets, so no secret reaches the store or a backup in plain text.
 enum DeclaredEntries {
-    private struct Account: Codable {
+    struct Account: Codable {
         var organization: String?
         var paths: [String]
         var quotas: [String: Int]

@@ -22,12 +22,7 @@ extension IdentityFile {
         return entries
     }
 
-    /// The number of entries, unless the file has duplicates.
-    var entryCount: Int {
-        accounts.reduce(0) { $0 + $1.principals.reduce(1 + $1.keys.count) { $0 + 1 + $1.keys.count } }
-    }
-
-    init(entries: [String: String]) throws {
+    package init(entries: [String: String]) throws {
         self.init()
         let tree = EntryTree(.identity, in: entries)
         func keys(of owner: EntryPath) throws -> [Key] {

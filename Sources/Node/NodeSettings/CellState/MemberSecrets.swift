@@ -41,10 +41,21 @@ package struct MemberSecrets: Sendable {
             brokerAuthorities[grant.url.description] = grant.authorities
         }
         return configuration.fileAccounts.replacingSecrets { key in
-            let digest = Hexadecimal.text(OpenSSLDigest.sha256(Array("busbar secret\n\(key.id)\n\(key.secret)".utf8)))
+            let digest = Self.digest(of: key)
             secrets[digest] = key.secret
             return digest
         }
+    }
+
+    static func digest(of key: NodeConfiguration.Key) -> String {
+        Hexadecimal.text(OpenSSLDigest.sha256(Array("busbar secret\n\(key.id)\n\(key.secret)".utf8)))
+    }
+
+    /// The digest for the entry of an access key. If no known key opens its secret, the sealed text stands for that.
+    func digest(ofEntry entry: String, _ value: String) -> String {
+        guard let key = IdentityFile.Key(entry: entry, value) else { return value }
+        let secret: String? = sealingKeys.values.lazy.compactMap { try? $0.open(key.sealed, keyID: key.id) }.first
+        return Self.digest(of: NodeConfiguration.Key(id: key.id, secret: secret ?? key.sealed))
     }
 
     /// What cannot be replicated, but must be the same on whichever member leads.

@@ -14,6 +14,10 @@ package enum StateChanges {
     /// One line for each change that an operator has caused.
     package static func lines(from former: CellState, to next: CellState) -> [String] {
         former.entries.keysDiffering(from: next.entries).compactMap { key -> String? in
+            if key.hasPrefix(CellState.inactivePrefix) {
+                return
+                    "access key \(EntryPath(key).name): \(next.entries[key] == nil ? "no longer inactive" : "deactivated")"
+            }
             // An inactive access key is not in force.
             let values = [former, next].map { state in
                 IdentityFile.Key(entry: key, state.entries[key])?.active == false ? nil : state.entries[key]

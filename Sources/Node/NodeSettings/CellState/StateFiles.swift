@@ -1,32 +1,32 @@
+import EventModel
 import Foundation
 import Replication
 import SansIO
 
-/// Reads the files of a member as entries of the cell state, and finds what was edited in them. Its methods block.
+/// Reads the files of a node as entries of the cell state. Its methods block.
 package struct StateFiles: Sendable {
-    /// The member's last good configuration.
+    /// The node's last good configuration.
     package var configuration: NodeConfiguration
     /// The configuration file as it was last read without errors.
     private var tree: FileNode
     package let file: String
-    /// What was edited and is not submitted yet.
+    /// What the edits of the configuration file and of the key ring would change in the cell.
     package private(set) var edits: [StateEdit] = []
     /// The errors in the files.
     package private(set) var errors: [ReloadRefusal] = []
     /// What the configuration file of a new member has and the cell lacks. These are no edits, but a majority may agree on them.
     package private(set) var initialProposals: [StateEdit] = []
-    /// Set when the identity file was replaced by an earlier copy, until a reload has reported that.
-    package var outdatedCopy: ReloadRefusal?
+    /// The entries of the configuration file and of the key ring.
     private(set) var entries: [String: String]
     private(set) var secrets: MemberSecrets = MemberSecrets()
-    /// Nil until the member has seen the state of its cell for the first time.
-    var baseline: StateBaseline?
-    /// The identity file as it was last read without errors, so that a takeover need not parse it.
-    var validIdentities: (digest: [UInt8], entries: [String: String])?
-    private var savedBaseline: StateBaseline?
+    private(set) var identities: IdentityInput = IdentityInput()
+    /// What the files had before the cell knew them.
+    private(set) var first: FirstFiles
+    var ring: KnownRing
+    private var isRead: Bool = false
     private let environment: [String: String]
 
-    private var baselinePath: String { configuration.dataDirectory + "/cell/baseline.json" }
+    package var queue: CommandQueue { CommandQueue(in: configuration.dataDirectory) }
 
     package init(_ loaded: LoadedConfiguration) throws {
         (configuration, file, environment) = (loaded.configuration, loaded.file, loaded.environment)
@@ -34,9 +34,8 @@ package struct StateFiles: Sendable {
         secrets.readKeys(of: configuration, environment: environment)
         entries = try DeclaredEntries.encode(secrets.learn(configuration))
         entries.merge(SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }) { $1 }
-        // Without a readable baseline, the member starts over like a new one, which changes nothing in the cell.
-        baseline = try? CanonicalJSON.decode(IdentityFile.read(baselinePath))
-        savedBaseline = baseline
+        first = FirstFiles(configuration, entries: entries)
+        ring = KnownRing(in: configuration.dataDirectory, former: first.ring)
     }
 
     package var traits: [String: String] { secrets.traits(of: configuration) }
@@ -71,43 +70,54 @@ package struct StateFiles: Sendable {
             }
     }
 
-    /// Reads the files, and compares them with the baseline. Whatever has an error counts as unchanged.
-    package mutating func read(against state: CellState) throws {
+    /// Reads the files. Whatever has an error counts as unchanged. `covers` tells whether the certificate in use covers an account.
+    package mutating func read(against state: CellState, covers: (AccountID) -> Bool = { _ in true }) throws {
         errors = []
-        let former = baseline?.entries ?? entries
-        var found = try readConfiguration(former: former)
-        found[EntryKind.ringKey] = ringInFile?.text ?? former[EntryKind.ringKey]
-        var baseline = try baseline ?? firstBaseline(found, state)
-        found.merge(readIdentities(state, &baseline)) { $1 }
-        edits = baseline.edits(in: found, state: state).map { edit in
-            var edit = edit
-            edit.isDeactivation = !edit.isAddition && IdentityFile.Key(entry: edit.key, edit.value)?.active == false
-            // Each step of a rotation keeps a key. Any other ring must be one that the cell never had.
-            if edit.key == EntryKind.ringKey, let own = edit.value, let shared = state.entries[edit.key],
-                Set(own.split(separator: "\n")).isDisjoint(with: shared.split(separator: "\n"))
-            {
-                edit.since = 0
-            }
-            return edit
+        var found: [String: String] = try readConfiguration(former: entries, covers: covers)
+        found[EntryKind.ringKey] = ringInFile?.text ?? entries[EntryKind.ringKey]
+        entries = found
+        readIdentities(against: state)
+        guard configuration.cellMembers != nil else { return }
+        if !isRead, !first.isUpgraded, !state.knows(.settings, of: configuration.node) {
+            initialProposals = found.filter { EntryKind.isConfigured($0.key) && !EntryKind.offsite.contains($0.key) }
+                .map { StateEdit(key: $0.key, value: $0.value, since: 0) }
         }
-        // These wait until the cell shares the section.
-        if !state.sharesOffsite { edits.removeAll { EntryKind.offsite.contains($0.key) } }
+        isRead = true
         initialProposals.removeAll { $0.value != found[$0.key] || $0.value == state.entries[$0.key] }
-        (entries, self.baseline) = (found, baseline)
+        // Most members may restart with earlier settings, as after a rollback.
+        let configured: [FileInput] = inputs([.accounts: .apply, .settings: .confirm], for: state)
+        edits = state.edits(for: configured, ports) + ring.edits(in: found[EntryKind.ringKey], state: state)
+    }
+
+    package mutating func readKeys() {
+        guard secrets.identityKey == nil else { return }
+        secrets.readKeys(of: configuration, environment: environment)
+    }
+
+    /// Names the file of each refusal, given the reasons by key.
+    package func refusals(_ reasons: [String: String]) -> [ReloadRefusal] {
+        reasons.sorted { $0.key < $1.key }.map { key, reason in
+            let path: String? = EntryKind.identity.contains(key) ? configuration.identities?.file : nil
+            return ReloadRefusal(file: path ?? file, entry: StateChanges.subject(of: key), reason: reason)
+        }
+    }
+
+    private mutating func readIdentities(against state: CellState) {
+        let member: String = configuration.node
+        errors += identities.read(configuration.identities?.file, sealing: secrets.identityKey) {
+            state.file(.identities, of: member) ?? FileSource.identities.entries(in: state.entries)
+        }
     }
 
     /// Records that the leader has applied edits, or rejected them as stale.
     package mutating func settle(_ settled: [StateEdit]) {
         let keys = Set(settled.map(\.key))
-        for edit in settled { baseline?.settle(edit.key, edit.value) }
+        for edit in settled {
+            if edit.key == EntryKind.ringKey { ring.note(edit.value) }
+            if EntryKind.isConfigured(edit.key) { first.configuration[edit.key] = entries[edit.key] }
+        }
         edits.removeAll { keys.contains($0.key) }
         initialProposals.removeAll { keys.contains($0.key) }
-    }
-
-    package mutating func saveBaseline() throws {
-        guard baseline != savedBaseline else { return }
-        try DurableFile.write(CanonicalJSON.encode(baseline), to: baselinePath)
-        savedBaseline = baseline
     }
 
     /// The edits that make the cell's settings and declared accounts those of the configuration file.
@@ -116,20 +126,23 @@ package struct StateFiles: Sendable {
             .map { StateEdit(key: $0, value: entries[$0], isAddition: state.entries[$0] == nil) }
     }
 
-    /// The same for `--overwrite`. A file without the section `offsite` does not end the backup.
+    /// What `--overwrite` would change.
     package func overwriting(_ state: CellState) -> [StateEdit] {
-        let hasOffsite: Bool = state.sharesOffsite && entries[SettingKey.entry(of: SettingKey.offsiteURL)] != nil
-        return differing(from: state).filter { hasOffsite || !EntryKind.offsite.contains($0.key) }
+        state.edits(for: inputs([.accounts: .overwrite, .settings: .overwrite], for: state), ports)
     }
 
     /// How the configuration file differs from the cell, one line each. It is not expected to have what commands have set.
     package func differences(from state: CellState) -> [String] {
         let held: [String] = state.ledger.held.map(\.key)
-        return differing(from: state).filter { edit in
-            !held.contains(edit.key) && (state.sharesOffsite || !EntryKind.offsite.contains(edit.key))
-        }.map { edit in
-            let how = edit.value == nil ? "only in the cell" : edit.isAddition ? "only in the file" : "another value"
-            return "\(StateChanges.subject(of: edit.key)): \(how)"
+        let shared: [String: String] = FileSource.settings.entries(in: state.entries)
+            .merging(state.declared(by: .accounts)) { $1 }
+        return entries.keysDiffering(from: shared).filter { key in
+            EntryKind.isConfigured(key) && entries[key] != state.entries[key] && !held.contains(key)
+                && (state.sharesOffsite || !EntryKind.offsite.contains(key))
+        }.map { key in
+            let how =
+                entries[key] == nil ? "only in the cell" : shared[key] == nil ? "only in the file" : "another value"
+            return "\(StateChanges.subject(of: key)): \(how)"
         }
     }
 
@@ -145,15 +158,9 @@ package struct StateFiles: Sendable {
 
     var ringInFile: GossipKeyRing? { configuration.cluster?.gossip.flatMap { try? GossipKeyRing.load($0.keyRing) } }
 
-    private mutating func firstBaseline(_ found: [String: String], _ state: CellState) throws -> StateBaseline {
-        initialProposals = found.filter { EntryKind.isConfigured($0.key) && !EntryKind.offsite.contains($0.key) }
-            .map { StateEdit(key: $0.key, value: $0.value, since: 0) }
-        var known = found.merging(try adoptIdentityFile(state)) { $1 }
-        if state.entries[EntryKind.ringKey] == nil { known[EntryKind.ringKey] = nil }
-        return StateBaseline(entries: known, revision: state.revision)
-    }
-
-    private mutating func readConfiguration(former: [String: String]) throws -> [String: String] {
+    private mutating func readConfiguration(former: [String: String], covers: (AccountID) -> Bool) throws -> [String:
+        String]
+    {
         var reading: ConfigurationFile.Reading
         do {
             reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
@@ -161,43 +168,17 @@ package struct StateFiles: Sendable {
             errors.append(ReloadRefusal(unreadable: file, error))
             return former.filter { EntryKind.isConfigured($0.key) }
         }
+        if configuration.cellMembers == nil, reading.isSound("identities"), reading.namesAccounts {
+            configuration.identities = reading.configuration.identities
+        }
         if reading.isSound("identities"), reading.isSound("endpoints"), reading.namesAccounts {
             secrets.readKeys(of: reading.configuration, environment: environment)
         }
         reading.configuration.accounts = secrets.learn(reading.configuration)
-        var before = NodeConfiguration()
-        before.fileAccounts = try DeclaredEntries.decode(former)
-        before.accounts = before.fileAccounts
-        var accounts = AccountFiles(before, file: file)
-        errors += accounts.updateWritten(reading) { _ in true }
+        var accounts = AccountFiles(try DeclaredEntries.decode(former), file: file)
+        errors += accounts.update(reading, covers: covers)
         if reading.problems.isEmpty { tree = reading.tree }
         let settings = SharedSettings.entries(of: reading, former: former)
-        return try DeclaredEntries.encode(accounts.written).merging(settings) { $1 }
-    }
-
-    private mutating func readIdentities(_ state: CellState, _ baseline: inout StateBaseline) -> [String: String] {
-        let former = baseline.entries
-        guard let path = configuration.identities?.file, FileManager.default.fileExists(atPath: path) else {
-            return EntryKind.identity.entries(in: former)
-        }
-        do {
-            let data = try IdentityFile.read(path)
-            let digest = OpenSSLDigest.sha256(Array(data) + (secrets.identityKey?.fingerprint ?? "").utf8)
-            if let validIdentities, validIdentities.digest == digest { return validIdentities.entries }
-            validIdentities = nil
-            let reading = try IdentityReading(data, path, sealing: secrets.identityKey)
-            if try checkOrigin(of: reading.file, at: path, state, &baseline) {
-                return EntryKind.identity.entries(in: former)
-            }
-            let listing = AccountListing(reading.tree)
-            let problems = reading.problems + listing.duplicates
-            errors += AccountFiles.refusals(problems, path, listing, reason: \.text)
-            let entries = try reading.entries(former: baseline.entries, listing: listing, errors: problems)
-            if problems.isEmpty { validIdentities = (digest, entries) }
-            return entries
-        } catch {
-            errors.append(ReloadRefusal(unreadable: path, error))
-            return EntryKind.identity.entries(in: former)
-        }
+        return try DeclaredEntries.encode(accounts.accounts).merging(settings) { $1 }
     }
 }

@@ -17,6 +17,8 @@ package struct StateMerge {
         /// The name of the member that submits, and the time, for the history of the settings.
         let submitter: String
         let time: Timestamp
+        /// Whether an account has resources or events. Before the store is open, each may.
+        package var hasData: (String) -> Bool = { _ in true }
 
         package init(
             members: [UInt64],
@@ -37,14 +39,20 @@ package struct StateMerge {
     /// Whether the restarts of a majority have changed a setting that the leader reads only when it takes over.
     package private(set) var needsHandOver: Bool = false
     private let context: Context
+    private let ports: IdentityPorts
 
     package init(_ submission: StateSubmission, into former: CellState, _ context: Context) {
         (state, self.context) = (former, context)
+        ports = context.files.ports(covers: context.covers, hasData: context.hasData)
         adopt()
         agreeOnTraits()
         shareOffsite()
-        let edits: [StateEdit] = merged(submission)
-        apply(state.admitted(edits), by: "the file of \(context.submitter)")
+        let author: String = "the file of \(context.submitter)"
+        apply(state.admitted(merged(submission)), by: author)
+        verdict.invalid.merge(state.take(submission.inputs ?? [], by: author, at: context.time, ports)) { $1 }
+        for command in submission.commands ?? [] {
+            verdict.invalid.merge(state.run(command, at: context.time, ports)) { $1 }
+        }
         let edited = state
         let agreed = StateEdit.agreed(among: context.submissions.map(\.proposals), memberCount: context.members.count)
         apply(state.admitted(proposals: agreed), by: "the files of most members")
@@ -58,25 +66,21 @@ package struct StateMerge {
         }
         guard state.revision != former.revision || !submission.offers.isEmpty else { return }
         accept(submission.offers)
-        if EntryKind.identity.entries(in: state.entries) != EntryKind.identity.entries(in: former.entries) {
-            state.apply([.newIdentityVersion])
-        }
+        state.noteIdentities(since: former)
         verdict.applied = StateChanges.lines(from: former, to: state)
     }
 
     /// The edits of a submission. One that sets a quota, say, keeps what the cell has meanwhile changed in the same account.
-    private mutating func merged(_ submission: StateSubmission) -> [StateEdit] {
+    private func merged(_ submission: StateSubmission) -> [StateEdit] {
         guard let bases = submission.bases else { return submission.edits }
-        return submission.edits.compactMap { edit -> StateEdit? in
-            guard edit.changesAccount, let present = state.entries[edit.key], present != bases[edit.key] else {
-                return edit
-            }
+        return submission.edits.map { edit in
+            guard EntryKind.identity.contains(edit.key), EntryPath(edit.key).kind == "account", let value = edit.value,
+                let present = state.entries[edit.key], present != bases[edit.key]
+            else { return edit }
             var trial: CellState = state
             guard trial.apply([edit]).isEmpty else { return edit }
-            do { return try edit.keepingChanges(in: present, since: bases[edit.key]) } catch {
-                verdict.invalid[edit.key] = "it cannot be merged with the cell's version: \(error)"
-                return nil
-            }
+            let merged: String = ports.changing(edit.key, present, from: bases[edit.key], to: value)
+            return StateEdit(key: edit.key, value: merged, isAddition: edit.isAddition)
         }
     }
 
@@ -84,7 +88,16 @@ package struct StateMerge {
         let files: StateFiles = context.files
         let origin: CellState.Origin = state.origin(members: context.members)
         guard origin != .own else { return state.adopt(files: [], declarations: "", members: context.members) }
+        let followsFile: Bool = origin == .new && state.hasAdoptedFiles
         state.adopt(files: files.differing(from: state), declarations: files.declarations, members: context.members)
+        files.adoptIdentities(into: &state, wasOfCell: origin == .restored)
+        let inputs: [FileInput] =
+            files.inputs(
+                followsFile ? [.identities: .apply, .accounts: .apply] : [.identities: .apply],
+                for: state,
+                standsAlone: true
+            )
+        verdict.invalid = state.take(inputs, by: "the file of \(files.configuration.node)", at: context.time, ports)
         // Without its sealing key, a restored cell would drop the secrets of its declared accounts.
         let sealing: String? = state.entries[MemberSecrets.sealingTrait]
         let keepsSealing: Bool = origin == .restored && sealing.map { files.secrets.sealingKeys[$0] != nil } == true
@@ -138,36 +151,12 @@ package struct StateMerge {
     private mutating func apply(_ edits: [StateEdit], by author: String) {
         guard !edits.isEmpty else { return }
         let former: CellState = state
-        var trial = state
-        trial.apply(edits)
-        var counts: [String: Int] = [:]
-        let lastComponent = { (key: String) in Array(key.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }) }
-        let names = Set(edits.map { lastComponent($0.key) })
-        for (key, value) in trial.entries where Self.isOfAccount(key) && names.contains(lastComponent(key)) {
-            if IdentityFile.Key(entry: key, value)?.active != false { counts[EntryPath(key).subject, default: 0] += 1 }
-        }
-        for edit in edits.sorted(by: { $0.key < $1.key }) where !edit.isRevocation && Self.isOfAccount(edit.key) {
-            guard edit.value != state.entries[edit.key] else { continue }
-            let inherited = CellState.parent(of: edit.key).flatMap { verdict.invalid[$0] }
-            verdict.invalid[edit.key] = inherited ?? error(in: edit, counts)
-        }
-        verdict.stale += state.apply(edits.filter { verdict.invalid[$0.key] == nil })
+        let errors: [String: String] = state.errors(in: edits, fromFile: false, ports)
+        verdict.invalid.merge(errors) { $1 }
+        verdict.stale += state.apply(edits.filter { errors[$0.key] == nil })
+        state.noteAsDeclared(since: former, ports)
+        state.settleSecrets(since: former, ports)
+        state.recordIdentities(since: former, by: author, at: context.time, ports)
         state.noteFileEdits(since: former, by: author, at: context.time)
-    }
-
-    private static func isOfAccount(_ key: String) -> Bool {
-        EntryKind.identity.contains(key) || EntryKind.declared.contains(key)
-    }
-
-    private func error(in edit: StateEdit, _ counts: [String: Int]) -> String? {
-        let path = EntryPath(edit.key)
-        guard path.kind != "account" else {
-            let isAllowed = state.entries[edit.key] != nil || AccountID(path.account).map(context.covers) == true
-            return isAllowed ? nil : "the leader's certificate does not cover account \(path.account)"
-        }
-        if counts[path.subject, default: 0] > 1 { return "the cell has \(path.subject) in another place already" }
-        guard let key = IdentityFile.Key(entry: edit.key, edit.value), key.active else { return nil }
-        let opens = (try? context.files.secrets.identityKey?.open(key.sealed, keyID: key.id)) != nil
-        return opens ? nil : "its secret is sealed with another key than the leader's"
     }
 }

@@ -1,5 +1,7 @@
 import EmbeddedStore
+import Foundation
 import Replication
+import ServiceKit
 import StorePorts
 
 /// The cell state in the configuration entries of a store.
@@ -7,11 +9,23 @@ import StorePorts
 /// The identity file has one row for each account, and a random version.
 extension CellState {
     fileprivate static let rowPrefixes: [String] = ["identity/", "cell-state/"]
+    /// The rows that a single node reads.
+    package static let singleRows: [String] = rowPrefixes + [StoreOrigins.key]
     private static let accountPrefix: String = "identity/account/"
     fileprivate static let versionRow: String = "identity/version"
     private static let declaredRow: String = "identity/declared"
     static let entryPrefix: String = "cell-state/entry/"
     private static let historyRow: String = "cell-state/history"
+
+    /// A single node of 0.5.0 or earlier kept a copy of its identity file here, for its offsite backup.
+    package static let formerCopyRow: String = "identity/file"
+
+    /// Reads the rows of a data directory. It takes no lock, and finds none without a store.
+    static func rows(inStoreAt data: String) throws -> [ConfigurationEntry] {
+        let current: String = data + "/rocksdb/CURRENT"
+        guard access(current, F_OK) == 0 || errno != ENOENT else { return [] }
+        return try ReadOnlyRows.configuration(prefixes: singleRows, in: data)
+    }
 
     /// Reads rows. If `known` has the same version of the identities, they need no decoding.
     package init(rows: [ConfigurationEntry], known: CellState? = nil) throws {
@@ -43,14 +57,17 @@ extension CellState {
             changes.append(ConfigurationChange(key: key, value: value.map { Array($0.utf8) }))
         }
         var accounts: Set<String> = []
-        for key in entries.keysDiffering(from: next.entries) {
+        let keys: [String] = entries.keysDiffering(from: next.entries)
+        for key in keys {
             if EntryKind.identity.contains(key) {
                 accounts.insert(EntryPath(key).account)
             } else {
                 put(key == EntryKind.identityVersionKey ? Self.versionRow : Self.entryPrefix + key, next.entries[key])
             }
         }
-        let changed = next.entries.filter { accounts.contains(EntryPath($0.key).account) }
+        let changed = next.entries.filter {
+            EntryKind.identity.contains($0.key) && accounts.contains(EntryPath($0.key).account)
+        }
         for account in try IdentityFile(entries: changed).accounts {
             put(Self.accountPrefix + account.id, try CanonicalJSON.encode(account))
             accounts.remove(account.id)
@@ -59,7 +76,16 @@ extension CellState {
         let declared = Set(EntryKind.declared.entries(in: next.entries).keys.map { EntryPath($0).account })
         put(Self.declaredRow, declared.sorted().joined(separator: " "))
         put(Self.historyRow, try CanonicalJSON.encode(next.history))
-        return changes
+        // 0.5.0 would accept such a key.
+        if keys.contains(where: { $0.hasPrefix(Self.inactivePrefix) && entries[$0] == nil }) {
+            changes[0].minimumFormat = StoreMark.formatWithKeeping
+        }
+        // Access can be revoked on a full disk.
+        let revokes: Bool = keys.contains { $0.hasPrefix(Self.revokedPrefix) && next.entries[$0] != nil }
+        let grows: Bool = keys.contains { key in
+            (FileSource.identities.contains(key) || FileSource.accounts.contains(key)) && entries[key] == nil
+        }
+        return revokes || !grows ? changes.usingReserve : changes
     }
 
     /// The changes of the store for some entries alone, none of which is of the identity file.

@@ -2,7 +2,11 @@ import Replication
 
 /// What a member tells the leader about its files, several times a second.
 package struct StateSubmission: Codable, Sendable {
-    /// Edits to apply now.
+    /// What the member's files have that the cell has not dealt with.
+    package var inputs: [FileInput]?
+    /// The commands that were given while the member was stopped.
+    package var commands: [IdentityCommand]?
+    /// Edits of the key ring. With a member or a leader of 0.5.0, they also stand for the inputs and the commands.
     package var edits: [StateEdit] = []
     /// The accounts of the identity file before these edits.
     package var bases: [String: String]?
@@ -31,7 +35,7 @@ package struct StateVerdict: Codable, Sendable {
     package var applied: [String] = []
     /// The keys of edits and proposals that would have undone a later change.
     package var stale: [String] = []
-    /// Why edits are invalid, by key. They stay in the files, to be submitted again.
+    /// Why edits are invalid, by key. Most are submitted again with the next reload.
     package var invalid: [String: String] = [:]
     /// The consequences of an overwrite that is held back until it is confirmed.
     package var unconfirmed: String?

@@ -20,15 +20,13 @@ package struct EscrowReading: Sendable {
     /// The files and directories whose change may change it.
     package let paths: [String]
 
-    /// A larger identity file stays out of the escrow if the store has a copy.
+    /// A larger identity file stays out of the escrow. The store has what it declares.
     private static let largestIdentityFile: Int = 1 << 20
 
-    /// `environment` is the node's own. It may be unable to read the file from which systemd takes it. `storesIdentities` says that
-    /// a single node keeps a copy of its identity file in the store.
+    /// `environment` is the node's own. It may be unable to read the file from which systemd takes it.
     package init(
         configuration given: String,
         environment: [String: String],
-        storesIdentities: Bool = false,
         group: GroupRecord? = nil
     ) throws {
         let file: String = URL(fileURLWithPath: given).standardizedFileURL.path
@@ -41,7 +39,7 @@ package struct EscrowReading: Sendable {
             guard named.key == "identities.file" else { return named.isKeyHolderLogin }
             var status: stat = stat()
             let isLarge: Bool = stat(named.path, &status) == 0 && status.st_size > Self.largestIdentityFile
-            return node.cellMembers != nil || storesIdentities && isLarge
+            return node.cellMembers != nil || isLarge
         }.map(\.path)
         // Without a time, the content changes only when a file does.
         var kit: RecoveryKit = try RecoveryKit(reading, file: file, now: .zero, leavingOut: Set(omitted + [variables]))

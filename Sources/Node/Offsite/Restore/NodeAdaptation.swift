@@ -13,8 +13,6 @@ package final class NodeAdaptation {
     private let warn: (String) -> Void
     /// The rows as they were last handled. A follower calls this after every poll.
     private var seen: [String: [UInt8]] = [:]
-    /// The ``StoredIdentities/version(in:)`` that the file has got.
-    private var writtenIdentities: [[UInt8]?] = []
     private var usableKey: [UInt8]?
 
     /// `wrapped` is the form of the store key that has opened the bucket, if any. `opens` tries the node's root keys.
@@ -42,20 +40,13 @@ package final class NodeAdaptation {
         value.map { seen.updateValue($0, forKey: key) != $0 } ?? false
     }
 
-    /// Gives the identity file the latest identities of the store, whether a cell or a single node has used that last.
-    ///
-    /// A failure is an error unless a member finds them in the rows of its cell, because the node would start with former keys.
+    /// For the store of a single node of 0.5.0 or earlier, which would start with the keys of its identity file.
     package func updateIdentityFile(from store: StandbyStore) throws {
-        let version: [[UInt8]?] = try StoredIdentities.version(in: store)
-        guard let file = node.identities?.file, version != writtenIdentities else { return }
-        let identities: StoredIdentities = try StoredIdentities(in: store)
-        do {
-            try identities.write(to: file)
-            writtenIdentities = version
-        } catch  where node.cellMembers != nil && !identities.isMirrored {
-            guard isNews("identities", Array("\(error)".utf8)) else { return }
-            warn("the cell will ignore changes of tenants and keys until it has started: \(error)")
-        }
+        guard let file = node.identities?.file, let copy = try row(CellState.formerCopyRow, in: store),
+            seen[CellState.formerCopyRow] != copy
+        else { return }
+        try StoredIdentities(in: store).writeCopy(to: file)
+        seen[CellState.formerCopyRow] = copy
     }
 
     /// A restored cell takes its key ring from the file.

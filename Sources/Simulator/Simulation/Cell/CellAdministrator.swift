@@ -56,20 +56,19 @@ final class CellAdministrator {
         reload(site)
     }
 
-    /// Submits the edits in a member's files to whoever believes to lead. The response may be lost.
+    /// Submits the edits in a member's files to whoever believes to lead.
     private func reload(_ site: CellSite) {
         guard site.machine.isRunning else { return }
         if let value = site.entries[TenantLedger.setting] { ledger.intended.insert(value) }
-        let (edits, isAnswered) = (site.edits(in: ledger), generator.chance(0.9))
+        let inputs: [FileInput] = site.inputs(in: ledger)
         workload.request { [self] service in
-            service.apply(edits) { [self] former, state in
-                for edit in edits {
-                    if isAnswered { site.baseline.settle(edit.key, edit.value) }
-                    if edit.isRevocation, former.entries[edit.key] != nil {
+            service.take(inputs) { [self] former, state in
+                for (key, value) in inputs.flatMap(\.changes) where CellState.parent(of: key) != nil {
+                    if value == nil, former.entries[key] != nil {
                         workload.checker.count("revocations")
-                        ledger.revoked.insert(edit.key)
-                    } else if state.entries[edit.key] != nil {
-                        ledger.granted.insert(edit.key)
+                        ledger.revoked.insert(key)
+                    } else if state.entries[key] != nil {
+                        ledger.granted.insert(key)
                     }
                 }
             }

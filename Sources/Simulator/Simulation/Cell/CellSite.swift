@@ -43,7 +43,6 @@ final class CellSite: IntegrityPort {
     var format: UInt8?
     /// The cell state according to this machine's configuration and identity files.
     var entries: [String: String] = TenantLedger.firstEntries
-    var baseline: StateBaseline = StateBaseline(entries: TenantLedger.firstEntries, revision: 0)
     var invitedNames: [String] = []
     var restarts: RestartHistory = RestartHistory()
     /// True once it is to leave the cell.
@@ -98,8 +97,13 @@ final class CellSite: IntegrityPort {
     }
 
     /// The edits in this machine's files, against the state in its own store.
-    func edits(in ledger: TenantLedger) -> [StateEdit] {
-        baseline.edits(in: entries, state: ledger.content(of: self).state)
+    func inputs(in ledger: TenantLedger) -> [FileInput] {
+        let state: CellState = ledger.content(of: self).state
+        return [FileSource.identities, .settings].compactMap { source in
+            FileInput(source, of: name, entries: source.entries(in: entries), intent: .confirm, for: state) {
+                FileInput.First(source.entries(in: TenantLedger.firstEntries))
+            }
+        }
     }
 
     /// Applies the next entry to the store, and shows it to the checker.

@@ -41,9 +41,15 @@ final class LeaderService {
         }
         let sites = workload.sites.filter { !$0.isGone }
         let proposals = sites.filter(\.machine.isRunning).map { member in
-            member.edits(in: workload.ledger).filter { $0.key == TenantLedger.setting }
+            content.state.edits(
+                for: member.inputs(in: workload.ledger).filter { $0.source == .settings },
+                TenantLedger.ports
+            )
         }
-        apply(StateEdit.agreed(among: proposals, memberCount: sites.count)) { _, _ in }
+        var next = content
+        next.state.apply(StateEdit.agreed(among: proposals, memberCount: sites.count))
+        next.state.noteAsDeclared(since: content.state, TenantLedger.ports)
+        write(next) {}
     }
 
     func check() { if isStarted { workload.ledger.check(content, now: clock.now, on: site.name) } }
@@ -56,9 +62,10 @@ final class LeaderService {
     }
 
     /// Completes with the states before and after, if the edits are acknowledged.
-    func apply(_ edits: [StateEdit], acknowledged: @escaping (CellState, CellState) -> Void) {
+    func take(_ inputs: [FileInput], acknowledged: @escaping (CellState, CellState) -> Void) {
         var next = content
-        next.state.apply(edits)
+        _ = next.state.take(inputs, TenantLedger.ports)
+        next.state.settleSecrets(since: content.state, TenantLedger.ports)
         write(next) { [former = content.state, state = next.state] in acknowledged(former, state) }
     }
 

@@ -26,6 +26,8 @@ final class TenantLedger {
     static let setting: String = "setting/allowedNetworks"
     static let firstEntries: [String: String] = [account: "", setting: "0"]
 
+    static var ports: IdentityPorts { IdentityPorts { key, _ in String(key.split(separator: "/").last ?? "") } }
+
     /// The keys whose revocation was acknowledged.
     var revoked: Set<String> = []
     /// The keys whose grant was acknowledged.

@@ -1,5 +1,7 @@
 import EventModel
 import Foundation
+import Replication
+import SansIO
 import TestSupport
 import Testing
 
@@ -13,13 +15,13 @@ final class ReloadBench {
     let configuration: String
     /// The content of the identity file at the start.
     let identities: String
-    private(set) var files: AccountFiles
+    private(set) var files: SingleNodeIdentities
 
     init() throws {
         folder = try TemporaryFolders.make("busbar-reload")
         let path = folder.path
         configuration = """
-            data: /d
+            data: \(path)/data
             listeners: [{port: 0}]
             admin: {port: 0}
             identities: {file: \(path)/identities.json, sealingKeyFile: \(path)/sealing.key}
@@ -66,9 +68,8 @@ final class ReloadBench {
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         identities = String(decoding: try encoder.encode(file), as: UTF8.self)
         try identities.write(toFile: path + "/identities.json", atomically: true, encoding: .utf8)
-        var start = try ConfigurationFile.parse(configuration, file: "busbar.yaml", environment: [:])
-        try start.addIdentities(environment: [:])
-        files = AccountFiles(start, file: "busbar.yaml")
+        try configuration.write(toFile: path + "/busbar.yaml", atomically: true, encoding: .utf8)
+        files = try SingleNodeIdentities(LoadedConfiguration(path + "/busbar.yaml", environment: [:]), at: .zero)
     }
 
     /// Writes a file beside the identity file.
@@ -76,10 +77,11 @@ final class ReloadBench {
         try text.write(toFile: folder.appendingPathComponent(name).path, atomically: true, encoding: .utf8)
     }
 
-    /// Reloads with another configuration, and returns what was refused; nil stands for a file that is not YAML.
-    func reload(_ text: String?, covers: (AccountID) -> Bool = { _ in true }) throws -> [String] {
-        let reading = try text.map { try ConfigurationFile.read($0, file: "busbar.yaml", environment: [:]) }
-        return files.update(reading, environment: [:], covers: covers).map(\.description)
+    /// Reloads with another configuration and with consent, and returns what was refused.
+    func reload(_ text: String, covers: @escaping (AccountID) -> Bool = { _ in true }) throws -> [String] {
+        try write("busbar.yaml", text)
+        try files.take(.confirm, at: .zero, covers: covers) { _ in true }
+        return files.refusals.map(\.description)
     }
 
     /// The ids of the access keys in force, in order.

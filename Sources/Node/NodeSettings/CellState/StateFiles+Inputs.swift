@@ -1,0 +1,129 @@
+import EventModel
+import Replication
+import SansIO
+
+/// Gives the files to the rules of the cell state.
+extension StateFiles {
+    /// They refuse nothing that depends on the node.
+    var ports: IdentityPorts {
+        var ports: IdentityPorts = IdentityPorts(secret: secrets.digest(ofEntry:_:))
+        ports.subject = StateChanges.subject
+        ports.canonical = EntryValue.canonical
+        return ports
+    }
+
+    /// The ports of a leader or a single node. `covers` tells whether its certificate covers an account.
+    func ports(covers: @escaping (AccountID) -> Bool, hasData: @escaping (String) -> Bool) -> IdentityPorts {
+        var ports: IdentityPorts = ports
+        ports.hasData = hasData
+        ports.errors = EntryCheck(sealing: secrets.identityKey, covers: covers).errors
+        return ports
+    }
+
+    /// What the cell has not dealt with in some sources. `standsAlone` is for the files of a single node or of a cell's first leader.
+    package func inputs(_ intents: [FileSource: FileInput.Intent], for state: CellState, standsAlone: Bool = false)
+        -> [FileInput]
+    {
+        FileSource.allCases.compactMap { source in
+            guard let intent = intents[source], let file = entries(of: source, for: state) else { return nil }
+            var input: FileInput? = FileInput(source, of: configuration.node, entries: file, intent: intent, for: state)
+            {
+                first(source, file, for: state, standsAlone: standsAlone)
+            }
+            // A file without the section `offsite` does not end the backup.
+            if intent == .overwrite, entries[SettingKey.entry(of: SettingKey.offsiteURL)] == nil,
+                let changes = input?.changes
+            {
+                input?.changes = changes.filter { !EntryKind.offsite.contains($0.key) }
+            }
+            return input
+        }
+    }
+
+    /// The edits that have the effect of inputs and commands, for a leader of 0.5.0.
+    package func plainEdits(_ inputs: [FileInput], _ commands: [IdentityCommand], for state: CellState) -> [StateEdit] {
+        var next: CellState = state
+        _ = next.take(inputs, by: "", at: .zero, ports)
+        for command in commands { _ = next.run(command, at: .zero, ports) }
+        let overwrites: Bool = inputs.contains { $0.intent == .overwrite }
+        return state.entries.keysDiffering(from: next.entries).filter { key in
+            EntryKind.isConfigured(key) || EntryKind.identity.contains(key) || key.hasPrefix(CellState.revokedPrefix)
+                || key.hasPrefix(CellState.inactivePrefix)
+        }.map { StateEdit(key: $0, value: next.entries[$0], since: overwrites ? nil : state.revision) }
+    }
+
+    /// An identity file that is missing or unreadable says nothing.
+    private func entries(of source: FileSource, for state: CellState) -> [String: String]? {
+        guard source == .identities else { return source.entries(in: entries) }
+        return identities.isMissing && !state.knows(source, of: configuration.node) ? [:] : identities.entries
+    }
+
+    private var isIdentityFileAdopted: Bool { identities.cellVersion != nil || first.isBesideStore }
+
+    private func first(_ source: FileSource, _ file: [String: String], for state: CellState, standsAlone: Bool)
+        -> FileInput.First
+    {
+        guard source == .identities else {
+            guard source == .accounts, standsAlone else { return .init(source.entries(in: first.configuration)) }
+            return .init(state.hasSeen(file, as: source) ? file : state.declared(by: source))
+        }
+        guard !identities.isMissing else { return .init([:]) }
+        // Commands of 0.5.0 may have edited the file since its last reload.
+        if first.isUpgraded, identities.cellVersion != nil, identities.cellVersion == first.identityVersion {
+            return .init(first.identities, isAdopted: true)
+        }
+        if isIdentityFileAdopted || first.isUpgraded || !state.hasAdoptedFiles || state.hasSeen(file, as: source) {
+            return .init(file, isAdopted: isIdentityFileAdopted)
+        }
+        let declared: [String: String] = state.declared(by: source)
+        return .init(standsAlone ? declared : file.filter { state.entries[$0.key] ?? declared[$0.key] != nil })
+    }
+
+    /// Takes over the identities that a single node of 0.5.0 or earlier kept in its file. A new store counts as such a node's.
+    ///
+    /// - Parameters:
+    ///   - state: the state of the store.
+    ///   - wasOfCell: whether a cell has used the store last. Its file then counts only if it continues the stored identities.
+    ///   - copy: the copy of that file in the store, in case it is lost.
+    func adoptIdentities(into state: inout CellState, wasOfCell: Bool, copy: [String: String]? = nil) {
+        guard !state.hasAdoptedFiles else { return }
+        let former: CellState = state
+        let continues: Bool =
+            identities.cellVersion != nil && identities.cellVersion == state.entries[EntryKind.identityVersionKey]
+        guard !wasOfCell || continues else { return }
+        let stored: [String: String] = FileSource.identities.entries(in: state.entries)
+        let file: [String: String] = identities.entries ?? (configuration.identities == nil ? [:] : copy ?? stored)
+        state.apply(stored.keysDiffering(from: file).map { StateEdit(key: $0, value: file[$0]) })
+        state.settleSecrets(since: former, ports)
+        let own: [String: String] = identities.entries ?? [:]
+        let input: FileInput? = FileInput(.identities, of: configuration.node, entries: own, intent: .note, for: state)
+        {
+            .init(own, isAdopted: isIdentityFileAdopted)
+        }
+        _ = state.take([input].compactMap { $0 }, ports)
+    }
+}
+
+extension CellState {
+    /// Applies the edits of files, and completes what follows from them. Returns the refusals by key.
+    mutating func take(_ inputs: [FileInput], by author: String, at time: Timestamp, _ ports: IdentityPorts) -> [String:
+        String]
+    {
+        let former: CellState = self
+        let refusals: [String: String] = take(inputs, ports)
+        settleSecrets(since: former, spared: Self.secrets(in: inputs, ports), ports)
+        recordIdentities(since: former, by: author, at: time, ports)
+        noteFileEdits(since: former, by: author, at: time)
+        return refusals
+    }
+
+    /// Gives the identities a new version if they differ from the former ones. Readers use it to skip decoding.
+    mutating func noteIdentities(since former: CellState) {
+        guard revision != former.revision,
+            former.entries.keysDiffering(from: entries).contains(where: {
+                EntryKind.identity.contains($0) || $0.hasPrefix(Self.revokedPrefix)
+            })
+        else { return }
+        set(EntryKind.identityVersionKey, to: RandomText.make(26, of: RandomText.identifier))
+    }
+}
