@@ -40,16 +40,30 @@ struct ReplayProgress {
     private static func text(_ view: ReplayView) -> String {
         let time = view.time.map { ", at \($0.prefix(16))" } ?? ""
         let reason = !view.isOver ? view.reason.map { ". \($0)" } ?? "" : ""
-        return "\(view.percent) %, \(events(view.events))\(time)\(reason)"
+        return "\(view.percent) %\(view.events.map { ", \(events($0))" } ?? "")\(time)\(reason)"
     }
 
     private static func events(_ count: Int) -> String { "\(count) \(count == 1 ? "event" : "events")" }
 
     /// What is left to say at the end.
     static func result(_ view: ReplayView) -> [String] {
-        var lines = ["\(view.state): \(events(view.events))"]
+        [view.state + (view.events.map { ": \(events($0))" } ?? "")] + details(view)
+    }
+
+    /// The result of the dry run before a replay.
+    static func preview(_ view: ReplayView) -> [String] {
+        let count: String = events(view.events ?? 0)
+        let isWhole: Bool = view.state == "COMPLETED"
+        return [
+            isWhole ? "The replay would send \(count) to \(view.bus)." : "The count has ended early, after \(count)."
+        ]
+            + details(view)
+    }
+
+    private static func details(_ view: ReplayView) -> [String] {
+        var lines: [String] = []
         if let reason = view.reason { lines.append(reason) }
-        if case let damaged = view.damaged, damaged > 0 {
+        if let damaged = view.damaged, damaged > 0 {
             let places = damaged == 1 ? "place. The node's log names it." : "places. The node's log names them."
             lines.append("The archive is corrupt in \(damaged) \(places)")
         }

@@ -57,6 +57,20 @@ def main():
     check(f"COMPLETED: {COUNT} events" in printed and f"rule again  " in printed, printed)
     harness.expect_nothing(sqs, url)
 
+    part("a tenant sees first who would get what")
+    keys = {"AWS_ACCESS_KEY_ID": f"AKIATEST{A}", "AWS_SECRET_ACCESS_KEY": f"a-secret-of-forty-characters-{A}", "AWS_REGION": harness.REGION}
+    words = [cluster.BUSBAR, "replay", "all", "--from", day, "--endpoint", f"http://127.0.0.1:{node.ports['api']}", "--json", "--rule"]
+
+    def as_tenant(rule):
+        return subprocess.run([*words, rule], env=os.environ | keys, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+
+    result = as_tenant("agian")
+    check(result.returncode == 1 and "agian does not exist" in result.stderr, result)
+    result = as_tenant("again")
+    check(result.returncode == 0 and f"would send {COUNT} events" in result.stderr and "rule again  " in result.stderr, result)
+    equal(json.loads(result.stdout)["state"], "COMPLETED")
+    equal(len(drain(sqs, url, at_least=COUNT)), COUNT)
+
     part("an archive is exported, and imported into another one")
     lines = node.run("archive", "export", "all")
     exported = [json.loads(line) for line in lines.splitlines()]

@@ -58,7 +58,7 @@ private struct Described {
         network put, network remove, rotate admin-token, rotate root-key, rotate node-ca, rotate edge-ca, \
         rotate root-ca, rotate cancel, encryption enable, encryption rotate, backup enable, backup disable, kit write, \
         kit replace, kit rehearsed, kit restore, recover, restore, promote, export, store repair, \
-        replay, config check, account list, principal list, principal show, key create, key list, key token, iam list
+        config check, account list, principal list, principal show, key create, key list, key token, iam list
         """.components(separatedBy: ", ")
     /// Their output is a file for another program.
     private static let files = ["env", "metrics", "edge crl"]

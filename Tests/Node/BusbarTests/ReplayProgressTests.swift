@@ -21,9 +21,9 @@ import Testing
     @Test func otherOutputHasALineForEachTenth() throws {
         var progress = ReplayProgress(isTerminal: false)
         func next(_ view: JSONObject) throws -> String? { progress.next(try ReplayView(json: view)) }
-        #expect(try next(["percent": 0]) == "0 %, 0 events")
+        #expect(try next(["percent": 0]) == "0 %")
         #expect(try next(["percent": 9]) == nil)
-        let waiting: JSONObject = ["percent": 9, "isOver": false, "reason": "The replay waits."]
+        let waiting: JSONObject = ["percent": 9, "events": 0, "isOver": false, "reason": "The replay waits."]
         #expect(try next(waiting) == "9 %, 0 events. The replay waits.")
         #expect(try next(waiting) == nil)
         #expect(try next(half) == "50 %, 1 event, at 2026-01-15T12:00")

@@ -85,7 +85,9 @@ package struct ReplayView: AdminView {
 
     package var name, path, bus, state: String
     package var isOver: Bool
-    package var percent, events, refused, damaged: Int
+    package var percent: Int
+    /// Nil only where a command shows a tenant's replay, of which AWS's API has no counts.
+    package var events, refused, damaged: Int?
     package var reason, time: String?
     package var matches: [Match]?
 }
