@@ -82,7 +82,7 @@ prepare_cluster() {
     write_cluster_profiles
 }
 
-# allow_tenants NAME: gives a cell an identity file, which accounts need in order to move.
+# allow_tenants NAME: gives a cell a sealing key, which `tenant add` and moves need.
 allow_tenants() {
     [ -s "$cluster/$1/identities.json" ] || (umask 077 && echo '{"version": 1, "accounts": []}' >"$cluster/$1/identities.json")
     [ -s "$etc/$1.sealing" ] || (umask 077 && openssl rand -hex 32 >"$etc/$1.sealing")
@@ -289,7 +289,7 @@ show_move() {
     if [ ! -s "$etc/tenant.json" ]; then
         (umask 077 && "$busbar" tenant add "$tenant" --json --config "$etc/central.yaml" >"$etc/tenant.json")
     fi
-    if grep -qs "$tenant" "$cluster/partner/identities.json"; then from=partner to=central; fi
+    if "$busbar" tenant list --config "$etc/partner.yaml" | grep "^$tenant " >/dev/null; then from=partner to=central; fi
     say "A boto3 producer and consumer of tenant $tenant use that address, while the tenant moves from $from to $to"
     local move=(account move "$tenant" --to "$to" --admin "http://127.0.0.1:$(port_of "$from-admin")")
     printf '\n$ busbar %s\n' "${move[*]}"

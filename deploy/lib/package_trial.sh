@@ -62,7 +62,7 @@ remove() {
     apt-get remove -q -y busbar
     [ ! -e /usr/bin/busbar ] || die "the program is still there"
     [ -s /etc/busbar/main.yaml ] || die "the configuration is gone"
-    [ -s /var/lib/busbar/main/identities.json ] && [ -d /var/lib/busbar/main ] || die "the data is gone"
+    [ -s /var/lib/busbar/main/rocksdb/CURRENT ] && [ -d /var/lib/busbar/main ] || die "the data is gone"
     say "Installing it again, and purging it"
     dpkg -i /root/busbar.deb
     start_node "the node serves" "${as_busbar[@]}" busbar serve --config /etc/busbar/main.yaml
@@ -76,7 +76,7 @@ remove() {
     printf '%s\n' "$said"
     [ ! -e /etc/busbar/main.yaml ] || die "the configuration is still there"
     [ -s /etc/busbar/main.env ] && [ -s /etc/busbar/identities.key ] && [ -s /etc/busbar/root.key ] || die "the keys are gone"
-    [ -s /var/lib/busbar/main/identities.json ] && [ -d /var/lib/busbar/main/empty ] || die "the data is gone"
+    [ -s /var/lib/busbar/main/rocksdb/CURRENT ] && [ -d /var/lib/busbar/main/empty ] || die "the data is gone"
     [ -e "$enabled/busbar@own.service" ] || die "a node of another program does not start any more"
     grep -q '/var/lib/busbar' <<<"$said" || die "the package does not say where the data is"
 }

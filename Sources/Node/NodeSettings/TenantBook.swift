@@ -102,6 +102,7 @@ package struct TenantBook: Sendable {
             guard tenant(account) != nil else { break }
             _ = try removable(account)
             identities.remove(account)
+            if change.isOfCopy { departed.insert(account.description) }
         }
         outcome.tenant = tenant(account)
         outcome.isChanged = identities != former

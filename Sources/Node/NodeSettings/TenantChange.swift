@@ -33,6 +33,8 @@ package struct TenantChange: Sendable {
     package let action: Action
     /// For an addition that has asked for no grant because the tenant existed: it must not add the tenant anew.
     package var lacksGrant: Bool = false
+    /// For a removal: another cell has the account, so its keys stay valid, and may come back with a move.
+    package var isOfCopy: Bool = false
 
     package init(_ account: AccountID, _ action: Action) {
         self.account = account

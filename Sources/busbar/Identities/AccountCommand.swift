@@ -79,9 +79,10 @@ struct AccountCommand: AsyncParsableCommand {
                 options.node.admin = nil
             }
             let place: IdentityPlace = try options.place()
-            if case .stopped(let files) = place, !force {
-                try node.node.checkNoOtherCellHosts(files.book().missing([account]), files)
-            }
+            guard case .stopped(let files) = place else { return place }
+            let new: [AccountID] = try files.book().missing([account])
+            if organization == nil, !noOrganization { try files.requireNoFormerOrganization(of: new) }
+            if !force { try node.node.checkNoOtherCellHosts(new, files) }
             return place
         }
 

@@ -126,7 +126,9 @@ extension TenantCommand {
             input.allowSameName = name != nil && clientToken == nil ? true : nil
             guard case .running(let client, _) = target else {
                 let batch: TenantBatch = try IdentityPlace.checked(input.batch)
-                if !force { try node.checkNoOtherCellHosts(files.book().missing(wanted.map(\.account)), files) }
+                let new: [AccountID] = try files.book().missing(wanted.map(\.account))
+                if organization == nil, !noOrganization { try files.requireNoFormerOrganization(of: new) }
+                if !force { try node.checkNoOtherCellHosts(new, files) }
                 return try conclude(AddedTenantsView(batch, files.add(batch)), wanted, at: place, cell: cell) {
                     IdentityPlace.sayQueued(files)
                 }

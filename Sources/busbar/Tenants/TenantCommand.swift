@@ -77,7 +77,9 @@ struct TenantCommand: AsyncParsableCommand {
             }
             try IdentityPlace.requireStoppedCell(files)
             try confirm(account, TenantCommand.warning(files.book().removable(account), nil))
-            _ = try files.apply(TenantChange(account, .remove))
+            var change: TenantChange = TenantChange(account, .remove)
+            change.isOfCopy = try files.mayHaveStaleAccounts()
+            _ = try files.apply(change)
             IdentityPlace.sayQueued(files)
         }
 

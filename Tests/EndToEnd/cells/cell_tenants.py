@@ -16,6 +16,8 @@ from admin_client import AdminClient, addition
 from cell_members import Cell
 from harness import check, equal, part, until
 
+MANAGED, UNUSED = "600000000001", "600000000002"
+
 
 def command(*arguments, status=0):
     """Runs a busbar command; returns what it prints, and what it remarks."""
@@ -40,9 +42,29 @@ def queues(member, key):
 
 
 def keys(member):
-    """The ids of the keys in the identity file of a member."""
-    with open(member.file, encoding="utf-8") as file:
-        return [key["id"] for account in json.load(file)["accounts"] for key in account["keys"]]
+    """The ids of the tenant's keys, as a command on the machine of a member sees them."""
+    return [key["id"] for key in json.loads(at(member, "key", "list", ACCOUNT, "--json"))["keys"]]
+
+
+def at(member, *arguments):
+    return command(*arguments, "--config", member._write_configuration())[0]
+
+
+def write(member, value):
+    """Replaces the identity file of a member, as configuration management does."""
+    with open(member.file, "w", encoding="utf-8") as file:
+        json.dump(value, file)
+
+
+def reload(member, *options):
+    """Reloads, whether or not something is refused."""
+    words = [cluster.BUSBAR, "config", "reload", *options, "--config", member._write_configuration()]
+    result = subprocess.run(words, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
+    check(result.returncode in (0, 1), result.stdout, result.stderr)
+
+
+def accounts():
+    return {one["account"] for one in admin.call("/tenants")["tenants"]}
 
 
 def is_refused(member, key):
@@ -76,16 +98,49 @@ queues(standby, old)[1].create_queue(QueueName="kept")
 
 part("a key that is deactivated on a standby stops working, and another standby activates it")
 for one, verb in zip(cell.others(first), ["deactivate", "activate"]):
-    command("key", verb, old[0], "--identities", one.file)
-    check(f"applied: access key {old[0]}" in one.run("config", "reload"))
+    at(one, "key", verb, old[0])
+    at(first, "config", "reload")
     equal(is_refused(first, old), verb == "deactivate", verb)
 
-part("a quota that is set through a route survives an edit that has waited in a standby's file")
+part("a field changes alone")
 admin = AdminClient(standby.admin_url)
-command("account", "put", ACCOUNT, "--identities", standby.file, "--quota", "connections=50")
-admin.call("/tenants/quotas", {"account": ACCOUNT, "quotas": {"queues": 7}})
-standby.run("config", "reload")
-equal(admin.call(f"/tenants/{ACCOUNT}")["quotas"], {"connections": 50, "queues": 7})
+at(standby, "account", "put", ACCOUNT, "--organization", "o-a1b2c3", "--quota", "connections=50")
+at(first, "account", "put", ACCOUNT, "--quota", "queues=7")
+equal([admin.call(f"/tenants/{ACCOUNT}")[field] for field in ("organization", "quotas")], ["o-a1b2c3", {"connections": 50, "queues": 7}])
+
+part("an identity file that is written again removes no tenant of a command")
+source = ["--identities", os.path.join(harness.WORK, "source.json")]
+for account in (MANAGED, UNUSED):
+    command("account", "put", account, *source)
+made = [json.loads(command("key", "create", "--principal", MANAGED, "--json", *source, "--sealing-key-file", first.sealing)[0]) for _ in range(2)]
+deleted, deactivated = ((key["accessKeyId"], key["secretAccessKey"]) for key in made)
+with open(source[1], encoding="utf-8") as text:
+    last_week = json.load(text)
+for one in (standby, standby, *cell.others(standby)):
+    write(one, last_week)
+    at(one, "config", "reload")
+    equal(accounts(), {ACCOUNT, MANAGED, UNUSED})
+check(not is_refused(first, deleted) and not is_refused(first, deactivated))
+
+part("no file brings back a revoked key")
+at(standby, "key", "deactivate", deactivated[0])
+command("key", "delete", deleted[0], *source)
+command("account", "remove", UNUSED, *source)
+with open(source[1], encoding="utf-8") as text:
+    this_week = json.load(text)
+for value, options in ((this_week, []), (last_week, []), (last_week, ["--overwrite", "--yes"]), (this_week, ["--yes"])):
+    write(first, value)
+    reload(first, *options)
+    check(is_refused(standby, deleted) and is_refused(standby, deactivated), options)
+equal(accounts(), {ACCOUNT, MANAGED})
+
+part("all members start, although two of them have the file with the removed tenant")
+cell.kill()
+first = cell.start().await_active()
+standby = cell.others(first)[0]
+admin = AdminClient(standby.admin_url)
+equal(accounts(), {ACCOUNT, MANAGED})
+check(is_refused(standby, deleted) and is_refused(standby, deactivated))
 
 part("the leader is killed while a program adds tenants through a standby, and each gets one key")
 guests = [f"{700_000_000_000 + number}" for number in range(harness.rounds(4, long=16))]
@@ -101,25 +156,25 @@ part("after the active member was killed, the tenant's key works at another addr
 equal(queues(third, old)[0], ["kept"], "queues")
 check(ACCOUNT in tenant(second, "list")[0], second.name)
 
+part("a stopped member does not take a revocation that the others would miss")
+check("Run the command there" in command("key", "delete", old[0], "--config", first._write_configuration(), status=1)[1])
+
 part("a key that was replaced does not come back with the former member")
 first.start()
 cell.await_whole()
-first.run("config", "reload")
+reload(first)
 for account, one in zip(guests, added):
     again = admin.call("/tenants", addition(account))
     equal((again["changed"], again["secretAccessKey"], again["tenant"]["keys"]), (False, one["secretAccessKey"], 1), account)
     check(admin.call("/tenants/remove", {"account": account})["changed"], account)
-files = ["--identities", second.file]
-printed, _ = command("key", "create", "--principal", ACCOUNT, *files, "--sealing-key-file", second.sealing)
-command("key", "delete", old[0], *files)
-second.run("config", "reload")
+printed = at(second, "key", "create", "--principal", ACCOUNT)
+at(second, "key", "delete", old[0])
 check(is_refused(second, old), "the deleted key is in use")
 second.run("cell", "hand-over", first.name)
 until(f"{first.name} is active", lambda: first.is_active, 60)
 until("the deleted key is refused", lambda: is_refused(third, old), 60)
 [new] = keys(second)
 check(new in printed and new != old[0], printed)
-until("the former member has the new key instead", lambda: keys(first) == [new])
 
 part("a member that was never active goes alone, and has the accounts of the cell")
 cell.kill()

@@ -115,8 +115,7 @@ check(re.search(rf"{A} +- +hub +removed", hub.run("busbar tenant grants")))
 part("2,000 tenants in a gossiping cell")
 west.run(f"busbar tenant grant {' '.join(MANY)}")
 add(west, MANY[0])
-identities = json.loads(data(west, "identities.json").read_text())
-identities["accounts"] += [{"id": account, "keys": [], "principals": []} for account in MANY[1:]]
+identities = {"version": 1, "accounts": [{"id": account, "keys": [], "principals": []} for account in MANY[1:]]}
 data(west, "identities.json").write_text(json.dumps(identities))
 west.run("busbar config reload")
 expect_at_west = connect(shop, east, C, add(west, C), west)

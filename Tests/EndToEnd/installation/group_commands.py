@@ -61,7 +61,8 @@ equal(ask(f"explain {event}")["buses"][0]["bus"], harness.bus_arn(B, "default"))
 until("the event is archived", lambda: event in host.run("busbar archive export past"), 30)
 check("placeholder" in host.run(f"busbar iam list {B}"))
 key = host.run(f"busbar key create --principal {B}").split()[2]
-check(key in (host.root / "lib/busbar/hub-b/identities.json").read_text())
+host.run(f"busbar key deactivate {key}")
+equal([(one["cell"], one["isActive"]) for one in json.loads(host.run("busbar key list --json"))["keys"] if one["id"] == key], [("hub-b", False)])
 fails("iam list 000000000001", "no cell of this group")
 fails("cluster leave", "--config /etc/busbar/hub-b.yaml", status=64)
 

@@ -71,6 +71,15 @@ def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, thro
         urllib.request.urlopen(urllib.request.Request(f"{node.admin_url}/tenants", body, {"Content-Type": "application/json"}), timeout=60)
     assert conflict.value.code == 409 and b"noOrganization" in conflict.value.read()
     assert is_bound_after(add("--organization", ORGANIZATION))
+    if through == "files":
+        node.kill()
+        place = ["--config", node._write_configuration()]
+        refused = add()
+        assert refused.status == 1 and "or with --no-organization" in refused.errors
+        added = add("--organization", ORGANIZATION)
+        node.start()
+        place = ["--config", node._write_configuration()]
+        assert is_bound_after(added)
     assert not is_bound_after(add("--no-organization"))
     assert not is_bound_after(add())
 

@@ -117,15 +117,8 @@ def back_up(operator, step):
 
 
 def create_key(operator, account):
-    machine = operator.host_of(account)
-    options = ["--identities", machine.identities, "--sealing-key-file", machine.sealing_key]
-    printed = succeeded(machine.attempt("key", "create", "--principal", account, *options))
-    operator.command(machine, "config", "reload")
+    printed = operator.host_of(account).run("key", "create", "--principal", account)
     return tuple(re.findall(r"(?m)^aws_\w+ = (\S+)$", printed))
-
-
-def delete_key(machine, key):
-    succeeded(machine.attempt("key", "delete", key[0], "--identities", machine.identities))
 
 
 @action("restore")
@@ -146,8 +139,7 @@ def restore(operator, step):
     if has_move:
         operator.move(ROVER, other(cell))
     else:
-        delete_key(machine, leaked)
-        machine.run("config", "reload")
+        machine.run("key", "delete", leaked[0])
     ring = operator.at("door").ring.read_text()
     for member in world.site(cell):
         member.kill()
@@ -159,8 +151,8 @@ def restore(operator, step):
     machine.run("promote", "--yes")
     if has_move:
         machine.run("tenant", "remove", ROVER, "--yes")
-    else:
-        delete_key(machine, leaked)
+    elif leaked[0] in machine.run("key", "list"):
+        machine.run("key", "delete", leaked[0])
     for member in world.site(cell):
         member.launch()
     load.consuming.set()
@@ -315,8 +307,7 @@ def rotate_gossip_key(operator, _):
 def rotate_access_key(operator, _):
     old, machine = operator.world.keys[ROVER], operator.host_of(ROVER)
     operator.world.keys[ROVER] = create_key(operator, ROVER)
-    delete_key(machine, old)
-    operator.command(machine, "config", "reload")
+    operator.command(machine, "key", "delete", old[0], is_done=lambda: old[0] not in machine.run("key", "list"))
     operator.key_is_revoked(old)
 
 

@@ -62,7 +62,7 @@ def move(*flags, status=0):
 west, session = install("west", A, [], SETTINGS)
 # A node needs an account that stays.
 for words in (["555566667777"], [A, "--quota", "connections=60"]):
-    busbar("account", "put", "--identities", west.extra["identities"]["file"], *words)
+    busbar("account", "put", "--config", west._write_configuration(), *words)
 east, _ = install("east", B, [west.start().peer_address], LACKING)
 east.start()
 events, sqs, iam = (session.client(name, endpoint_url=f"http://127.0.0.1:{west.ports['api']}") for name in ("events", "sqs", "iam"))

@@ -77,7 +77,11 @@ for path, body, status, reason in [
     ("/tenants", addition(BILLING, name=1), 400, "'name' has the wrong type"),
     ("/tenants/suspend", {"account": SHOP, "reason": "a\nb"}, 400, "one line"),
     ("/tenants/resume", {"account": BILLING}, 404, "no tenant"),
-    ("/tenants/remove", {"account": A}, 409, "remove it there"),
+    ("/keys", {"principal": BILLING, "clientToken": "x" * 16}, 404, "no tenant"),
+    ("/keys", {"principal": f"arn:aws:iam::{SHOP}:user/nobody", "clientToken": "x" * 16}, 409, "no such user"),
+    ("/iam/keys", {"id": "AKIANONE", "action": "delete"}, 404, "no access key"),
+    ("/principals/put", {"arn": f"arn:aws:iam::{SHOP}:user/ann", "policies": ["{}"]}, 409, "is not valid"),
+    ("/tenants/put", {"account": SHOP, "organization": "o-a1b2c3", "noOrganization": True}, 400, "both set and removed"),
 ]:
     check(reason in admin.call(path, body, status)["error"], path, admin.exchanges[-1])
 equal(admin.call("/tenants/remove", {"account": BILLING}), {"changed": False})
@@ -93,9 +97,9 @@ listed = busbar("tenant", "list")[0]
 check("suspended: overdue" in listed and listed == busbar("tenant", "list", "--config", node._write_configuration())[0], listed)
 equal([admin.call("/tenants/resume", {"account": SHOP})["changed"] for _ in range(2)], [True, False])
 
-part("concurrent requests, their repetitions, and a command that edits the file lose nothing")
+part("concurrent requests, their repetitions, and a command lose nothing")
 with ThreadPoolExecutor(41) as pool:
-    edit = pool.submit(busbar, "key", "create", "--principal", SHOP, "--identities", folder / "identities.json", "--sealing-key-file", folder / "identities.key")
+    edit = pool.submit(busbar, "key", "create", "--principal", SHOP)
     answers = list(pool.map(lambda account: admin.attempt("/tenants", addition(account)), MANY * 2))
     edit.result()
 equal({status for status, _ in answers}, {200}, answers)
@@ -108,6 +112,27 @@ node.start()
 again = admin.call("/tenants", request)
 equal((again["changed"], again["secretAccessKey"]), (False, shop["secretAccessKey"]))
 equal((again["tenant"]["quotas"], again["tenant"]["keys"], len(admin.call("/tenants")["tenants"])), ({"queues": 2}, 2, len(MANY) + 2))
+
+part("one command lists the keys of the configuration, of the operator and of IAM, and one revokes each")
+ann, own = f"arn:aws:iam::{A}:user/ann", f"AKIATEST{A}"
+iam = node.client("iam", A)
+iam.create_user(UserName="ann")
+made = iam.create_access_key(UserName="ann")["AccessKey"]
+keys = [{"accessKeyId": made["AccessKeyId"], "secretAccessKey": made["SecretAccessKey"]}]
+keys += [json.loads(busbar("key", "create", "--principal", owner, "--json")[0]) for owner in (ann, A)]
+keys.append({"accessKeyId": own, "secretAccessKey": f"a-secret-of-forty-characters-{A}"})
+origins = {one["id"]: one["origin"] for one in json.loads(busbar("key", "list", A, "--json")[0])["keys"]}
+equal([origins[key["accessKeyId"]] for key in keys], ["iam", "iam", "operator", "configuration"])
+check(f"{ann}: 0 policies, 2 keys, iam" in busbar("principal", "list")[0])
+check("through IAM" in busbar("principal", "remove", ann, status=1)[1])
+for key in keys:
+    sts = service("sts", shop | key, config=harness._once)
+    for verb, code in (("deactivate", "InvalidClientTokenId"), ("activate", None), ("delete", "InvalidClientTokenId")):
+        busbar("key", verb, key["accessKeyId"])
+        equal(refusal(sts.get_caller_identity), code, f"{verb} {key['accessKeyId']}")
+admin.call("/config/reload", {})
+equal(busbar("key", "list", A)[0], "")
+check(own in busbar("config", "history", own)[0])
 
 part("the commands")
 words = ["tenant", "add", f"{BILLING}=billing", SHOP, "--quota", "queues=4", "--client-token", "t" * 20, "--json"]

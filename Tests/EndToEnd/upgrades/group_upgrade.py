@@ -1,4 +1,7 @@
-"""Upgrades two cells on three machines, and an edge, as docs/operations/upgrades.md says. A tenant of hub-b and the edge exchange events meanwhile."""
+"""Upgrades two cells on three machines, and an edge, as docs/operations/upgrades.md says. A tenant of hub-b and the edge exchange events meanwhile.
+
+Access keys of the configuration, of the identity file and of IAM are in use all the time, and one of each kind is revoked.
+"""
 
 import itertools
 import json
@@ -19,7 +22,7 @@ from harness import B, check, equal, part, until
 from installed_group import Host, client, eventually
 from installed_hosts import WORK
 
-EDGE = "777788889999"
+EDGE, CONFIGURED = "777788889999", "555566667777"
 MANUAL = pages.read("docs/operations/upgrades.md")
 
 
@@ -79,6 +82,71 @@ class Side:
                 print(f"{self.account} cannot receive: {failure}")
 
 
+class Keys:
+    """Calls with keys that must work, and with keys that must not."""
+
+    def __init__(self):
+        self.valid, self.revoked, self.wrong, self.rounds = {}, {}, [], 0
+
+    def add(self, kind, valid, revoked):
+        with third.place:
+            for keys, (key, secret) in ((self.valid, valid), (self.revoked, revoked)):
+                keys[kind] = key, client("sts", {"accessKeyId": key, "secretAccessKey": secret}, first)
+
+    @staticmethod
+    def works(sts):
+        """None if the call does not tell."""
+        try:
+            return bool(sts.get_caller_identity())
+        except ClientError as failure:
+            return False if failure.response["Error"]["Code"] == "InvalidClientTokenId" else None
+        except BotoCoreError:
+            return None
+
+    def expect(self, keys, outcome):
+        with third.place:
+            for kind, (_, sts) in keys.items():
+                until(f"the key of {kind} {'works' if outcome else 'is refused'}", lambda sts=sts: self.works(sts) is outcome, 60)
+
+    def watch(self):
+        while not is_over.wait(0.5):
+            for keys, outcome in ((self.valid, False), (self.revoked, True)):
+                self.wrong += [(kind, outcome) for kind, (_, sts) in keys.items() if self.works(sts) is outcome]
+            self.rounds += 1
+
+
+def declare(*names):
+    """Gives the configurations of the first cell an account with these keys."""
+    keys = [{"id": name, "secret": f"the-secret-of-{name}"} for name in names]
+    for host in hosts:
+        file = host.etc / "busbar/hub.yaml"
+        text = re.sub(r"(?m)^accounts: .*\n", "", file.read_text())
+        file.write_text(f"{text}accounts: {json.dumps([{'id': CONFIGURED, 'keys': keys}])}\n")
+        host.run("busbar config reload --config /etc/busbar/hub.yaml")
+
+
+def make_keys():
+    keys = Keys()
+    first.run(f"busbar tenant grant {CONFIGURED} --config /etc/busbar/hub.yaml")
+    declare("AKIAKEPT", "AKIAGONE")
+    declare("AKIAKEPT")
+    keys.add("configuration", *((name, f"the-secret-of-{name}") for name in ("AKIAKEPT", "AKIAGONE")))
+    user = f"arn:aws:iam::{B}:user/ann"
+    first.run(f"busbar principal put {user}")
+    made = [tuple(re.findall(r"= (\S+)", first.run(f"busbar key create --principal {user}"))) for _ in range(2)]
+    first.run(f"busbar key deactivate {made[1][0]}\nbusbar config reload")
+    keys.add("operator", *made)
+    with third.place:
+        iam = client("iam", key, first, attempts=10)
+        iam.create_user(UserName="bob")
+        made = [(one["AccessKeyId"], one["SecretAccessKey"]) for one in (iam.create_access_key(UserName="bob")["AccessKey"] for _ in range(2))]
+    first.run(f"busbar iam key deactivate {made[1][0]}")
+    keys.add("iam", *made)
+    keys.expect(keys.valid, True)
+    keys.expect(keys.revoked, False)
+    return keys
+
+
 def await_traffic():
     """Waits until events that are sent from now on have arrived in both directions."""
     for sender, receiver in ((tenant, shop), (shop, tenant)):
@@ -109,6 +177,10 @@ tenant = Side(B, EDGE, key, third.place, installed_group.URL)
 shop = Side(EDGE, B, shop_key, edge.place, "http://127.0.0.1:8080")
 tenant.begin()
 shop.begin()
+keys = make_keys()
+with third.place:
+    watcher = threading.Thread(target=keys.watch, daemon=True)
+    watcher.start()
 await_traffic()
 
 install(cluster.BUSBAR)
@@ -121,6 +193,13 @@ for number, host in enumerate(hosts, 1):
 part("the edge is upgraded")
 check("Restarted" in edge.run(command("busbar cell restart"), 300))
 await_traffic()
+
+part("one list has all keys")
+listed = {one["id"]: (one["origin"], one["isActive"]) for one in json.loads(first.run("busbar key list --json"))["keys"]}
+equal([listed[name] for name, _ in keys.valid.values()], [(kind, True) for kind in keys.valid])
+equal([listed.get(name) for name, _ in keys.revoked.values()], [None, ("operator", False), ("iam", False)])
+keys.expect(keys.valid, True)
+equal(keys.wrong, [], f"wrong responses in {keys.rounds} rounds")
 
 for source, cell in (("hub-b", "hub"), ("hub", "hub-b")):
     part(f"the tenant moves to {cell}, and the edge follows it")
@@ -135,9 +214,20 @@ for sender, receiver in ((tenant, shop), (shop, tenant)):
     sender.sender.join()
     eventually(f"all events of {sender.account} arrive", lambda s=sender, r=receiver: sorted(s.acknowledged - r.received.copy()), 180)
     print(f"{sender.account}: {len(sender.acknowledged)} events")
+watcher.join()
+equal([kind for kind, has_worked in keys.wrong if has_worked], [], "revoked keys that have worked")
 found = until("the group has its record", record, 120)
 equal([(cell["name"], cell["state"]) for cell in found["cells"]], [("hub", "active"), ("hub-b", "active")])
 equal([(machine["name"], machine["cells"]) for machine in found["machines"]], [(f"hub-{number}", ["hub", "hub-b"]) for number in (1, 2, 3)])
 for host in (*hosts, edge):
     printed = host.run(command("busbar doctor"))
     check("No problems found." in printed, printed)
+
+part("one command revokes each kind of key, also while its account moves")
+move = first.start(f"busbar account move {B} --to hub")
+for name, _ in reversed(keys.valid.values()):
+    second.run(f"busbar key deactivate {name}")
+equal(move.wait(180), 0)
+for host in hosts:
+    host.run("busbar config reload")
+keys.expect(keys.valid | {f"{kind}, earlier": one for kind, one in keys.revoked.items()}, False)

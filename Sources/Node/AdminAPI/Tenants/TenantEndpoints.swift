@@ -61,7 +61,10 @@ package final class TenantEndpoints {
         routes.serve(\.removeTenant) { [self] input, reply in
             let account: AccountID = try Self.id(input.account)
             let remove: () -> Void = { [self] in
-                apply(TenantChange(account, .remove), by: reply.author) { result in
+                var change: TenantChange = TenantChange(account, .remove)
+                change.isOfCopy =
+                    locator.knownHost(of: account) != nil || locator.isEnrolled && !locator.isCovered(account)
+                apply(change, by: reply.author) { result in
                     reply.conclude(result.map { TenantChangeView(changed: $0.isChanged) })
                 }
             }
