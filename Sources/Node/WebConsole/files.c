@@ -253,6 +253,9 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/grants.js")
 #embed "web/subscriptions/grants.js"
     END
+    BEGIN("subscriptions/limits.js")
+#embed "web/subscriptions/limits.js"
+    END
     BEGIN("subscriptions/notices.js")
 #embed "web/subscriptions/notices.js"
     END

@@ -8,7 +8,7 @@ enum SubscriberText {
     static func ofOwner(_ subscribers: [JSONObject]) -> [String] {
         guard !subscribers.isEmpty else { return ["The bus has no subscribers."] }
         let rows: [[String]] = subscribers.map {
-            [text($0["account"]), name(of: $0), text($0["state"])] + lag(of: $0) + [target(of: $0)]
+            [text($0["account"]), name(of: $0), state(of: $0)] + lag(of: $0) + [target(of: $0)]
         }
         return TextTable.lines([["ACCOUNT", "SUBSCRIBER", "STATE", "LAG", "BEHIND", "TARGET"]] + rows)
     }
@@ -22,6 +22,12 @@ enum SubscriberText {
         }
         let missing: String = subscriber["state"] == "revoked" ? "-" : "unknown"
         return [subscriber["lagEvents"]?.integer.map { "\($0)" } ?? missing, age ?? "-"]
+    }
+
+    private static func state(of subscriber: JSONObject) -> String {
+        let fields: [String] = subscriber["brokenFields"]?.array?.compactMap { $0.object?["field"]?.string } ?? []
+        return fields.first.map { "\(text(subscriber["state"])), lacks \(ShortText.cut($0, to: 60))" }
+            ?? text(subscriber["state"])
     }
 
     private static func name(of subscriber: JSONObject) -> String {

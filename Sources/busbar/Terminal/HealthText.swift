@@ -6,7 +6,7 @@ struct HealthText {
     let health: JSONObject
     let now: Timestamp
 
-    /// `failing`, `recovering`, `letters` or `paused`.
+    /// `failing`, `broken`, `recovering`, `letters` or `paused`.
     var state: String { health["state"]?.string ?? "" }
 
     var letterCount: Int { objects("letters").reduce(0) { $0 + ($1["count"]?.integer ?? 0) } }
@@ -15,6 +15,10 @@ struct HealthText {
     var facts: [String] {
         var facts: [String] = []
         if let since = health["since"]?.integer { facts.append("began \(ShortText.age(since, now: now)) ago") }
+        facts += objects("brokenFields").map {
+            let (field, was, now) = ($0["field"]?.string ?? "", $0["was"]?.string ?? "", $0["now"]?.string ?? "")
+            return ShortText.cut("\(field) was \(was) and is \(now)", to: .max)
+        }
         if let schedule = health["schedule"]?.string.flatMap({ ARN($0) }) {
             facts.append("last in \(schedule.resource)")
         }

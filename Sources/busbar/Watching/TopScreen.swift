@@ -80,10 +80,10 @@ struct TopScreen {
             let owner = target["account"]?.string
             let isFailing = target["isFailing"]?.bool == true
             let health: HealthText? = target["health"]?.object.map { HealthText(health: $0, now: now) }
-            let hasOnlyLetters: Bool = health?.state == "letters"
-            let facts: String = hasOnlyLetters ? health?.facts.joined(separator: ", ") ?? "" : ""
+            let isWorking: Bool = health?.state == "letters" || health?.state == "broken"
+            let facts: String = isWorking ? health?.facts.joined(separator: ", ") ?? "" : ""
             return [
-                isFailing ? "FAILS" : hasOnlyLetters ? "letters" : health?.state == "paused" ? "paused" : "waits",
+                isFailing ? "FAILS" : isWorking ? health?.state ?? "" : health?.state == "paused" ? "paused" : "waits",
                 ShortText.cut(ShortText.name(target["target"]?.string ?? "", in: owner), to: 28),
                 ShortText.cut(ShortText.name(target["rule"]?.string ?? "", in: owner), to: 18), owner ?? "",
                 "\(target["waiting"]?.integer ?? 0)", ShortText.age(target["oldest"]?.integer, now: now),

@@ -107,6 +107,7 @@ interface HealthRecord {
   former?: { target: string; waiting: number }[];
   letters?: { queue: string; count: number; oldest?: number; expires?: number }[];
   discarded?: number;
+  brokenFields?: { field: string; was: string; now: string; detailType?: string }[];
   pendingNotices?: string[];
   /** When the cell of a subscription's bus has reported this. */
   reportedAt?: number;

@@ -145,7 +145,7 @@ function stateCell(row, health) {
   const { records, gap } = narrow(health, ({ rule }) => rule === row.subscriber);
   const known = { records: records.map((one) => ({ ...one, waiting: 0 })), gap };
   return [
-    row.account === tenant().account ? healthState(known, own) : own,
+    row.account === tenant().account || records.length > 0 ? healthState(known, own) : own,
     row.withdrawnSince && h("small", "muted line", "Began ", relative(row.withdrawnSince)),
   ];
 }
@@ -182,6 +182,7 @@ function subscribersCard(view, bus) {
         cell: (row) => [resource(row.target), h("small", "muted line", describe(row.target).kind)],
       },
       { title: "State", cell: (row) => [stateCell(row, health), holds(row) && badge("warn", "Holds old events")] },
+      { title: "Last match", isNumber: true, cell: (row) => relative(row.lastMatch) },
       { title: "Lag in events", isNumber: true, cell: (row) => number(row.lagEvents) },
       { title: "Lag in time", isNumber: true, cell: lagTime },
       { title: "", cell: (row) => row.state !== "revoked" && revoke(row) },

@@ -5,10 +5,11 @@ import { readHealth } from "../api/health.js";
 import { isRetained } from "../api/retained.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { membersOf, setAllowed } from "../subscriptions/grants.js";
+import { fieldLimit, hide, limitsOf, patternLimit, show, textOf } from "../subscriptions/limits.js";
 import { account } from "../ui/accounts.js";
 import { h } from "../ui/dom.js";
 import { count, date, number, relative, sentence } from "../ui/format.js";
-import { field, input, required } from "../ui/forms.js";
+import { field, input, required, select, variants } from "../ui/forms.js";
 import { healthState, severity } from "../ui/health.js";
 import { lazy } from "../ui/live.js";
 import { describe, resource } from "../ui/names.js";
@@ -89,10 +90,53 @@ const classicTexts = {
   withdrawal: "Its subscriptions stop. Their events become your dead letters until you delete their rules.",
 };
 const retainedTexts = {
-  reach: "It can then read every event of this bus, also those from the past.",
+  reach: "It can then read the events of this bus, also those from the past.",
   parts: "subscribers",
   withdrawal: "Its subscribers wait at their positions until you allow it again or revoke them.",
 };
+
+/** @typedef {import("../subscriptions/limits.js").Limits} Limits */
+
+/** @param {Limits} limits */
+function limitFields({ events, fields }) {
+  const choices = { all: "All fields", [show]: "Only these fields", [hide]: "All except these fields" };
+  const menu = select("form", choices, fields?.form);
+  /** @type {(form: string, hint: string) => Content} */
+  const names = (form, hint) => {
+    const text = fields?.form === form ? textOf(fields) : "";
+    return field("Names", input("names", text, { placeholder: "detail.order, detail.items.price", ...required }), hint);
+  };
+  const example = { placeholder: '{"detail": {"region": ["eu"]}}' };
+  return [
+    field(
+      "Event pattern",
+      input("pattern", textOf(events), example),
+      "It gets only the events that match. Empty for all.",
+    ),
+    field("Fields", menu),
+    variants(menu, {
+      [show]: names(show, "The choice for outsiders: a field that is renamed or added stays hidden."),
+      [hide]: names(hide, "A field that is renamed or added becomes visible."),
+    }),
+  ];
+}
+
+/**
+ * @param {import("../ui/forms.js").Values} values
+ * @param {string[]} warnings
+ * @param {null} [blank] Null if a part that is not filled in is removed.
+ * @returns {Limits}
+ */
+const enteredLimits = ({ pattern, form, names }, warnings, blank) => ({
+  events: pattern?.trim() ? patternLimit(pattern) : blank,
+  fields: names ? fieldLimit(form, names, warnings) : blank,
+});
+
+/** @param {Limits} limits */
+const limitsCell = ({ events, fields }) => [
+  h("span", "clamp", events ? ["Events that match ", h("code", "", textOf(events))] : "All events"),
+  fields && h("small", "muted clamp", fields.form === hide ? "Without " : "Only ", textOf(fields)),
+];
 
 /**
  * @param {Fields} bus
@@ -106,11 +150,22 @@ export function allowedCard({ Name, Arn, Policy }, done) {
       label: "Allow",
       fields: [
         field("Account or organization ID", input("id", "", id), texts.reach),
+        isRetained(Arn) && limitFields({}),
         muted(
           `It can manage only its own ${texts.parts}, and cannot put events. The other statements of the policy stay.`,
         ),
       ],
-      run: (changes, values) => setAllowed(changes, bus, values.id, true),
+      run: (changes, values) => setAllowed(changes, bus, values.id, true, enteredLimits(values, changes.warnings)),
+      done,
+    });
+  /** @param {string} member */
+  const limits = (member) => limitsOf(statementsOf(Policy), member);
+  /** @param {string} member */
+  const edit = (member) =>
+    changesDialog(`What ${member} gets`, {
+      label: "Save grant",
+      fields: [limitFields(limits(member)), muted("This holds at once for its subscribers, also for the past.")],
+      run: (changes, values) => setAllowed(changes, bus, member, true, enteredLimits(values, changes.warnings, null)),
       done,
     });
   /** @param {string} member */
@@ -124,7 +179,14 @@ export function allowedCard({ Name, Arn, Policy }, done) {
     });
   const rows = table(statementsOf(Policy).flatMap(membersOf), [
     { title: "Account or organization", cell: account },
-    { title: "", cell: (member) => button("Disallow", () => disallow(member), "caution") },
+    ...(isRetained(Arn) ? [{ title: "Gets", cell: (/** @type {string} */ one) => limitsCell(limits(one)) }] : []),
+    {
+      title: "",
+      cell: (member) => [
+        button("Disallow", () => disallow(member), "caution"),
+        isRetained(Arn) && [" ", button("Edit grant", () => edit(member))],
+      ],
+    },
   ]);
   return card(
     "May subscribe",

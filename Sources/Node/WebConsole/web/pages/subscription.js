@@ -152,8 +152,21 @@ function gapsCard({ gaps = [], targets = [] }) {
   return rows && card("Gaps", [rows, h("footer", "muted", why)]);
 }
 
+/** @param {Fields} answer Of ExplainSubscriber. */
+const missesTable = ({ events }) =>
+  table(/** @type {Fields[]} */ (events), [
+    { title: "Event", cell: (one) => [one.detailType ?? "Raw event", h("small", "muted line", relative(one.time))] },
+    { title: "Why not", cell: (one) => one.reasons.map((/** @type {string} */ text) => h("span", "line", text)) },
+  ]) ?? empty("None", "The filter matches all of the latest events that you may see.");
+
+/** @param {string} subscriber */
+const showMisses = (subscriber) =>
+  call("inspect", "ExplainSubscriber", { subscriber })
+    .then(missesTable, failure)
+    .then((content) => dialog("The latest events that did not match", content));
+
 /** @param {Fields} subscription */
-function patternCard({ kind, pattern, metadataPattern, systemMetadataPattern, state }) {
+function patternCard({ kind, subscriber, pattern, metadataPattern, systemMetadataPattern, state }) {
   const scopes = {
     "The metadata must match": metadataPattern,
     "The system metadata must match": systemMetadataPattern,
@@ -165,8 +178,9 @@ function patternCard({ kind, pattern, metadataPattern, systemMetadataPattern, st
   const none =
     kind === "classic" && !state
       ? empty("Not known", "The owner's cell has not told it.")
-      : empty("No pattern", "It gets every event of the bus.");
-  return card("Pattern", shown.length > 0 ? padded(shown) : none);
+      : empty("No pattern", "It gets every event that the owner shares.");
+  const ask = subscriber && shown.length > 0 && button("Why no match?", () => showMisses(subscriber));
+  return card("Pattern", shown.length > 0 ? padded(shown) : none, ask);
 }
 
 /** @param {Call[]} calls */

@@ -5,6 +5,7 @@ import { APIError } from "../api/http.js";
 import { isRetained, policyCall, readPolicy } from "../api/retained.js";
 import { tenant } from "../api/session.js";
 import { untilCurrent } from "./calls.js";
+import { withLimits } from "./limits.js";
 import { EditedPolicy, isEquivalent } from "./policies.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
@@ -65,7 +66,7 @@ export const ruleArn = (bus, name) => `${bus.replace(/:event-bus\/default$|:even
 /**
  * Errs towards true, because the organization of an account is not known here.
  * @param {Fields} statement
- * @param {string} id
+ * @param {string} id Empty for any.
  * @param {string} needed The action without which a subscription stops, in lower case.
  */
 function mayAllow({ Effect, Principal = "*", Action = "*" }, id, needed) {
@@ -97,8 +98,9 @@ async function write(changes, bus, { text: Policy, original: ExpectedPolicy }) {
  * @param {string} bus The name of a classic bus, or the ARN of a retained one.
  * @param {string} id Of an account or an organization.
  * @param {boolean} isAllowed
+ * @param {import("./limits.js").Limits} [limits] They are written together with the grant.
  */
-export const setAllowed = (changes, bus, id, isAllowed) =>
+export const setAllowed = (changes, bus, id, isAllowed, limits = {}) =>
   untilCurrent(async () => {
     if (id === tenant().account) throw new Error("This is your own account. Enter that of the subscriber.");
     const found = await (isRetained(bus) ? readPolicy(bus) : call("events", "DescribeEventBus", { Name: bus }));
@@ -114,10 +116,22 @@ export const setAllowed = (changes, bus, id, isAllowed) =>
       ? []
       : policy.statements.filter((one) => one !== present && mayAllow(one, id, needed)))
       changes.warnings.push(`The statement ${other.Sid ?? "without a Sid"} may still let ${id} subscribe.`);
-    if (members.includes(id) === isAllowed) return;
-    if (isAllowed && !isRetained(bus)) policy.enableVariables();
-    const wanted = isAllowed ? [...members, id] : members.filter((one) => one !== id);
-    const edited = wanted.length > 0 ? [statementFor(Arn, sid, wanted)] : [];
-    policy.statements.splice(present ? policy.statements.indexOf(present) : policy.statements.length, 1, ...edited);
-    await write(changes, found, policy);
+    // Without its limits, another statement could give it more than it had.
+    const mayStay = policy.statements.some(
+      (one) => one !== present && mayAllow(one, sid === accounts ? id : "", needed),
+    );
+    const former = policy.text;
+    if (isAllowed && (!isRetained(bus) || limits.events || limits.fields)) policy.enableVariables();
+    if (members.includes(id) !== isAllowed) {
+      const wanted = isAllowed ? [...members, id] : members.filter((one) => one !== id);
+      const edited = wanted.length > 0 ? [statementFor(Arn, sid, wanted)] : [];
+      policy.statements.splice(present ? policy.statements.indexOf(present) : policy.statements.length, 1, ...edited);
+    }
+    policy.statements = withLimits(
+      policy.statements,
+      Arn,
+      id,
+      isAllowed || mayStay ? limits : { events: null, fields: null },
+    );
+    if (policy.text !== former) await write(changes, found, policy);
   });

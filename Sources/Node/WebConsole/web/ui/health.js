@@ -11,10 +11,10 @@ import { badge, card, link, notice } from "./widgets.js";
 /** @typedef {(record: HealthRecord) => unknown} Scope */
 
 const shownRecords = 5;
-const states = ["failing", "recovering", "letters", "paused"];
+const states = ["failing", "broken", "recovering", "letters", "paused"];
 
 /** @type {Record<string, string>} */
-const kinds = { schedule: "Schedules of", source: "MQTT source" };
+const kinds = { schedule: "Schedules of", source: "MQTT source", reader: "Subscriber" };
 
 const byDeleting = "they then become dead letters, or are lost if keeping is off and they have no dead-letter queue.";
 
@@ -45,6 +45,7 @@ export const worst = (health) => health.records.find(({ state }) => states.index
 export function verdict(record) {
   if (record.state === "failing") return { tone: "bad", label: "Failing" };
   if (record.state === "paused") return { tone: "plain", label: "Paused" };
+  if (record.state === "broken") return { tone: "bad", label: "Contract broken" };
   if (record.state !== "letters") return { tone: "warn", label: sentence(record.state) };
   return { tone: "warn", label: letterCount(record) > 0 ? "Has letters" : "Lost events" };
 }
@@ -136,6 +137,12 @@ function stateCell(record) {
 }
 
 /** @param {HealthRecord} record */
+const brokenCell = ({ brokenFields = [] }) =>
+  brokenFields.map(({ field, was, now, detailType }) =>
+    h("span", "line", h("code", "", field), detailType && ` of ${detailType}`, ` was ${was}, and is ${now}`),
+  );
+
+/** @param {HealthRecord} record */
 const causeCell = ({ failure }) =>
   failure && [
     h("span", { class: "clamp", title: failure.message }, failure.message),
@@ -185,7 +192,7 @@ export function healthTable(records, leading = []) {
     ...leading,
     { title: "Target", cell: route },
     { title: "Health", cell: stateCell },
-    { title: "Last failure", cell: causeCell },
+    { title: "Last failure", cell: (record) => [causeCell(record), brokenCell(record)] },
     { title: "Waiting", isNumber: true, cell: waitingCell },
     { title: "Letters", isNumber: true, cell: lettersCell },
     ...(currentSession()?.kind === "tenant" ? [{ title: "", cell: eventsCell }] : []),
@@ -198,9 +205,11 @@ export function healthTable(records, leading = []) {
 export function tally(records) {
   const failing = records.filter(({ state }) => state === "failing").length;
   const paused = records.filter(({ state }) => state === "paused").length;
-  const others = records.length - failing - paused;
+  const broken = records.filter(({ state }) => state === "broken").length;
+  const others = records.length - broken - failing - paused;
   return [
     failing > 0 && badge("bad", `${number(failing)} failing`),
+    broken > 0 && badge("bad", count(broken, "broken contract")),
     others > 0 && badge("warn", `${number(others)} with waiting, dead or lost events`),
     paused > 0 && badge("plain", `${number(paused)} paused`),
   ];
