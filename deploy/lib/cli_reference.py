@@ -42,7 +42,7 @@ GUIDES: dict[str, str] = {
     "busbar function run": "[workers](../guides/functions.md#run-a-function-from-your-own-files)",
     "busbar iam key": "[IAM for operators](iam.md#for-operators)",
     "busbar join": "[joining a cell](../operations/high-availability.md#add-a-member)",
-    "busbar key": "[key rotation](../operations/tenants.md#replace-an-access-key-without-downtime)",
+    "busbar key": "[access keys](../operations/tenants.md#revoke-an-access-key)",
     "busbar key token": "[CloudEvents](cloudevents.md#from-a-sender)",
     "busbar restore": "[restoring a backup](../operations/disaster-recovery.md#recover-from-a-directory)",
     "busbar rotate": "[rotating secrets](../operations/encryption.md#rotate-secrets)",

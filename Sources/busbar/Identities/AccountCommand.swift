@@ -155,10 +155,7 @@ struct AccountCommand: AsyncParsableCommand {
                 var object: JSONObject = TenantCommand.json(tenant, nil)
                 object["isHosted"] = nil
                 object["organizationPaths"] = .array(tenant.organizationPaths.map(JSONValue.string))
-                let quotas: [QuotaChange] = tenant.quotas.sorted { $0.key < $1.key }.map {
-                    .init(name: $0.key, value: $0.value)
-                }
-                object["quotas"] = .object(QuotaValues(quotas).rawValue)
+                object["quotas"] = .object(QuotaValues(of: tenant).rawValue)
                 let organization: String = tenant.organization.map { " in \($0)" } ?? ""
                 let counts: String = "\(tenant.users + tenant.roles) principals, \(tenant.keys) active keys"
                 return ListEntry(json: object, line: "\(tenant.account)\(organization): \(counts)")

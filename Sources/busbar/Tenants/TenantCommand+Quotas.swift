@@ -1,6 +1,7 @@
 import AdminAPI
 import ArgumentParser
 import EventModel
+import Foundation
 import NodeSettings
 import NodeSupport
 import TypedInput
@@ -28,20 +29,52 @@ extension TenantCommand {
             let id: AccountID = try AccountID.argument(account)
             let changes: [QuotaChange] = try QuotaChange.checked(quotas)
             let client: AdminClient = try node.client()
-            var tenant: TenantView = try client.call(\.tenant, id)
-            if !changes.isEmpty {
-                let input: QuotasInput = try .with {
-                    $0.account = id.description
-                    $0.quotas = QuotaValues(changes)
-                }
-                tenant = try client.callUntilDecided(\.setQuotas, input).tenant ?? client.call(\.tenant, id)
+            let own: JSONObject
+            if let files = try filesOfStoppedNode(client) {
+                own = try change(changes, of: id, in: files)
+            } else {
+                own = try change(changes, of: id, at: client)
             }
-            let own: JSONObject = tenant.quotas.rawValue
             guard !json else { return print(JSONValue.object(own).text) }
             guard !own.members.isEmpty else { return print("Account \(id) has only the general quotas.") }
             for line in TextTable.lines([["QUOTA", "LIMIT"]] + own.members.map { [$0.key, $0.value.text] }) {
                 print(line)
             }
+        }
+
+        /// Nil unless the command is meant for the node of this machine, and that does not run.
+        private func filesOfStoppedNode(_ client: AdminClient) throws -> TenantFiles? {
+            let environment: [String: String] = ProcessInfo.processInfo.environment
+            let hasFiles: Bool = !LocalNode.files(environment: environment, folder: "/etc/busbar").isEmpty
+            guard node.admin == nil, node.config != nil || hasFiles && environment["BUSBAR_ADMIN"] == nil,
+                !client.isListening
+            else { return nil }
+            return try TenantFiles(TenantFiles.path(node.config))
+        }
+
+        private func change(_ changes: [QuotaChange], of account: AccountID, at client: AdminClient) throws
+            -> JSONObject
+        {
+            guard !changes.isEmpty else { return try client.call(\.tenant, account).quotas.rawValue }
+            let input: QuotasInput = try .with {
+                $0.account = account.description
+                $0.quotas = QuotaValues(changes)
+            }
+            return try (client.callUntilDecided(\.setQuotas, input).tenant ?? client.call(\.tenant, account)).quotas
+                .rawValue
+        }
+
+        private func change(_ changes: [QuotaChange], of account: AccountID, in files: TenantFiles) throws -> JSONObject
+        {
+            if !changes.isEmpty {
+                try IdentityPlace.requireStoppedCell(files)
+                _ = try files.apply(TenantChange(account, .setQuotas(changes)))
+                IdentityPlace.sayQueued(files)
+            }
+            guard let tenant = try files.book().tenant(account) else {
+                throw AdminClient.Failure(description: "there is no tenant \(account)")
+            }
+            return QuotaValues(of: tenant).rawValue
         }
     }
 }

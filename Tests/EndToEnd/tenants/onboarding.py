@@ -108,7 +108,12 @@ equal(sum(one["changed"] for _, one in answers), len(MANY))
 
 part("after a crash, a repetition returns the same key and keeps later changes")
 node.kill()
+for words in (["tenant", "quotas", MANY[0], "queues=9"], ["key", "deactivate", f"AKIATEST{A}"]):
+    check("does not respond" in busbar(*words, "--config", node._write_configuration())[1])
 node.start()
+equal(admin.call(f"/tenants/{MANY[0]}")["quotas"], {"queues": 9})
+equal(refusal(node.client("sqs", A).list_queues), "UnrecognizedClientException")
+busbar("key", "activate", f"AKIATEST{A}")
 again = admin.call("/tenants", request)
 equal((again["changed"], again["secretAccessKey"]), (False, shop["secretAccessKey"]))
 equal((again["tenant"]["quotas"], again["tenant"]["keys"], len(admin.call("/tenants")["tenants"])), ({"queues": 2}, 2, len(MANY) + 2))

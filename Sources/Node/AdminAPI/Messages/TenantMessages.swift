@@ -14,6 +14,10 @@ package struct QuotaValues: RawRepresentable, SelfDescribingField, Sendable {
         rawValue = changes.reduce(into: JSONObject()) { $0[$1.name] = $1.value.map { .integer($0) } ?? JSONValue.null }
     }
 
+    package init(of tenant: TenantFiles.Tenant) {
+        self.init(tenant.quotas.sorted { $0.key < $1.key }.map { QuotaChange(name: $0.key, value: $0.value) })
+    }
+
     package init(from decoder: any Decoder) throws {
         let value: JSONValue = try JSONValue(from: decoder)
         guard value.isNull || value.object != nil else { throw RecordDecoder.Mismatch() }

@@ -389,9 +389,6 @@ extension SuspensionFault {
 
 extension TenantView {
     fileprivate init(_ tenant: TenantFiles.Tenant) {
-        let quotas: [QuotaChange] = tenant.quotas.sorted { $0.key < $1.key }.map {
-            .init(name: $0.key, value: $0.value)
-        }
         self.init(
             account: tenant.account.description,
             name: tenant.name,
@@ -400,7 +397,7 @@ extension TenantView {
             keys: tenant.keys,
             users: tenant.users,
             roles: tenant.roles,
-            quotas: QuotaValues(quotas),
+            quotas: QuotaValues(of: tenant),
             isHosted: false
         )
     }
