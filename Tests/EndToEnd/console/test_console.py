@@ -42,6 +42,12 @@ def test_chromium_applies_remedies_makes_rules_and_shares_a_bus(workspace):
 
 
 @pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_shows_a_day_of_traffic(workspace):
+    workspace.script("console_day.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
 def test_chromium_plots_usage(workspace):
     workspace.script("console_usage.py", nodes=ANY_ACCOUNT)
 

@@ -1,4 +1,5 @@
 // Shifts the clock of a process by CLOCK_SHIFT seconds, or by the number in the file CLOCK_FILE, which may change at any time.
+// With CLOCK_PASSES, the monotonic clocks follow that file too, so that timers expire as if the time had passed.
 // BUSBAR_CLOCK_AHEAD_DAYS is added to either. clock.py and deploy/test build this library and load it with LD_PRELOAD.
 
 #define _GNU_SOURCE
@@ -17,6 +18,7 @@
 
 static const volatile int64_t *changing;
 static time_t ahead;
+static int passes;
 
 __attribute__((constructor)) static void read_days(void) {
     const char *days = getenv("BUSBAR_CLOCK_AHEAD_DAYS");
@@ -30,6 +32,7 @@ __attribute__((constructor)) static void map_file(void) {
     void *page = mmap(NULL, sizeof *changing, PROT_READ, MAP_SHARED, file, 0);
     if (page == MAP_FAILED) abort();
     changing = page;
+    passes = getenv("CLOCK_PASSES") != NULL;
     close(file);
 }
 
@@ -39,9 +42,12 @@ static time_t shift(void) {
     return ahead + (seconds ? atoll(seconds) : 0);
 }
 
+static time_t passed(void) { return passes ? *changing : 0; }
+
 int clock_gettime(clockid_t clock, struct timespec *now) {
     int result = syscall(SYS_clock_gettime, clock, now);
     if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) now->tv_sec += shift();
+    if (result == 0 && (clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) now->tv_sec += passed();
     return result;
 }
 
@@ -63,7 +69,10 @@ time_t time(time_t *now) {
 // The kernel does not know the shift. A deadline below 30 years belongs to the monotonic clock, which begins at boot.
 int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *deadline) {
     struct timespec end = *deadline;
-    if (end.tv_sec < 1000000000) return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, &end);
+    if (end.tv_sec < 1000000000) {
+        end.tv_sec = end.tv_sec > passed() ? end.tv_sec - passed() : 0;
+        return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, &end);
+    }
     end.tv_sec -= shift();
     return pthread_cond_clockwait(condition, mutex, CLOCK_REALTIME, &end);
 }
