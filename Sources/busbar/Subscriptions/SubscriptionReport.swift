@@ -89,7 +89,8 @@ struct SubscriptionReport {
         var facts: [Fact] = objects("records").flatMap { record -> [Fact] in
             let health: HealthText = HealthText(health: record, now: now)
             let place: String = record["kind"] == "subscription" ? "on the way to your account" : "at the receiver"
-            let state: Fact = ("health", (["\(health.state) \(place)"] + health.facts).joined(separator: ", "))
+            let title: String = health.state == "broken" ? "a field has changed" : "\(health.state) \(place)"
+            let state: Fact = ("health", ([title] + health.facts).joined(separator: ", "))
             guard let failure = record["failure"]?.object else { return [state] }
             let age: String = ShortText.age(failure["time"]?.integer, now: now)
             return [

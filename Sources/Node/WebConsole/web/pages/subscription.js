@@ -128,7 +128,7 @@ function contractCard({ brokenFields = [] }) {
     { title: "Changed", isNumber: true, cell: (row) => relative(row.since) },
   ]);
   const why = "The subscription reads these fields, and the publisher has changed them. It may be missing events.";
-  return rows && card("Broken contract", [rows, h("footer", "muted", why)]);
+  return rows && card("Changed fields", [rows, h("footer", "muted", why)]);
 }
 
 /** @param {Fields} subscription */
@@ -183,6 +183,12 @@ function patternCard({ kind, subscriber, pattern, metadataPattern, systemMetadat
   return card("Pattern", shown.length > 0 ? padded(shown) : none, ask);
 }
 
+/**
+ * A broken contract has a card of its own.
+ * @param {HealthRecord} record
+ */
+const hasOwnRow = ({ state, letters = [], waiting }) => state !== "broken" || letters.length > 0 || waiting > 0;
+
 /** @param {Call[]} calls */
 const retry = (calls) =>
   Promise.all(calls.map(({ service, operation, input }) => call(service, operation, input))).then(
@@ -214,7 +220,7 @@ async function page(name, { signal, reload }) {
       notices(present),
       figures(present, kind),
       h("section", "card", drawWay(present)),
-      attention({ records: present.records }),
+      attention({ records: present.records.filter(hasOwnRow) }),
       contractCard(present),
       gapsCard(present),
     ];

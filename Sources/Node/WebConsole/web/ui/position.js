@@ -42,8 +42,10 @@ const states = {
  * @param {Fields} status As the subscriber or the owner of its bus sees it.
  * @returns {[Tone, string]}
  */
-export const stateOf = ({ state, isReplaying }) =>
-  state === "running" && isReplaying ? ["info", "Reading the past"] : (states[state] ?? ["plain", state]);
+export function stateOf({ state, isReplaying, brokenFields }) {
+  if (state === "running" && brokenFields) return ["warn", "Contract broken"];
+  return state === "running" && isReplaying ? ["info", "Reading the past"] : (states[state] ?? ["plain", state]);
+}
 
 /** @param {Fields} status */
 export const lagTime = ({ lagEvents, lagMilliseconds }) =>

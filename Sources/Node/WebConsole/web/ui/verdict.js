@@ -16,7 +16,7 @@ const verdicts = {
   recovering: ["warn", "Recovering"],
   letters: ["warn", "Has letters"],
   gaps: ["warn", "Missed events"],
-  broken: ["bad", "Broken contract"],
+  broken: ["bad", "Contract broken"],
   withdrawn: ["bad", "Not allowed"],
 };
 
