@@ -130,15 +130,14 @@ struct SubscriptionViews {
             missing = 0
             then(answers)
         }
-        let operations: [String: ServiceOperation] =
-            service.front.services[InspectionService.name]?.model.operations ?? [:]
+        let model: ServiceModel? = service.front.services[InspectionService.name]?.model
         for (index, way) in ways.enumerated() {
             let (operation, field): (String, String) =
                 way.record == nil ? ("DescribeSubscription", "rule") : ("GetSubscriberStatus", "subscriber")
             let region: String = way.record == nil ? way.bus.region : origin.region
             let work: WorkBudget = service.front.ledger[origin.caller.account].work.budget()
             let call: APICall = service.front.call(like: origin, [field: .string(way.arn)], in: region, work: work)
-            operations[operation]?.run(call) { [router] result in
+            model?.operations[operation]?.run(call) { [router] result in
                 guard missing > 0 else { return }
                 answers[index] = result
                 missing -= 1
