@@ -49,7 +49,7 @@ extension InspectionService {
     }
 
     /// The cell of the bus cannot tell which fields the caller's own policies hide.
-    private func requireWholeEvents(of request: Call<RuleAddress>) throws(AWSError) {
+    func requireWholeEvents(of request: Call<RuleAddress>) throws(AWSError) {
         let bus: PolicyResource = router.resources.bus(request.address.bus).resource
         guard request.access.hidesFields(on: bus.forIdentityPolicies(of: request.call.caller.account)) else { return }
         throw AWSError(

@@ -26,7 +26,7 @@ struct SubscriberViews {
                 .checking(.queue("GetQueueAttributes")).run(describe),
             service.operation("RewindSubscriber", audit, on: subscriber, fields: ["subscriber", "to", "time"])
                 .authorizedAsUpdate(in: scope).run(rewind),
-            SubscriberExplanations(service: service).operation,
+            SubscriberExplanations(service: service).operation, SubscriptionExplanations(service: service).operation,
         ]
     }
 

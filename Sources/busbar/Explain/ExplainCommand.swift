@@ -12,7 +12,7 @@ struct ExplainCommand: SharedCommand {
             """
             The first line has the most probable cause. Ask the cell where the event was put. Its history has every \
             event for an hour or longer, and what went wrong for 14 days. With --subscription, it tells \
-            why the filter of your subscriber does not match an event of its retained bus.
+            why the filter of your subscription does not match an event of the owner's bus.
             """
         )
     )
@@ -21,7 +21,7 @@ struct ExplainCommand: SharedCommand {
     var event: String?
     @Option(
         help: ArgumentHelp(
-            "Your subscription to a retained bus. The event can then be a sequence number, or be left out for the latest ones that do not match.",
+            "The name or the ARN of your subscription. On a retained bus, the event can be a sequence number, or be left out for the latest ones that do not match.",
             valueName: "name"
         )
     )

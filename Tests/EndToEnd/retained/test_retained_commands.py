@@ -167,3 +167,25 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
     busbar(owner, *allow, "--everything")
     assert limits() == []
     assert "need a retained bus" in busbar(owner, "subscription", "allow", "default", "--account", A, "--hide", "detail.email", status=1)
+
+
+def test_the_subscriber_of_a_classic_bus_learns_why_an_event_did_not_match(cluster):
+    team, owner = Tenant(cluster[0], A), Tenant(cluster[1], B)
+    events = owner.client("events")
+    bus = events.create_event_bus(Name="explained")["EventBusArn"]
+
+    def put():
+        entry = {"EventBusName": bus, "Source": "shop", "DetailType": "placed", "Detail": '{"amount": 5}'}
+        return events.put_events(Entries=[entry])["Entries"][0]["EventId"]
+
+    earlier = put()
+    busbar(owner, "subscription", "allow", "explained", "--account", A)
+    busbar(team, "subscription", "create", "totals", "--bus", bus, "--queue", "totals", "--pattern", '{"detail": {"total": [5]}}')
+    explain = ("explain", put(), "--subscription", "totals")
+    until("the history has it", lambda: "detail.total must be 5, but is absent" in busbar(team, *explain))
+    assert result(team, "explain", earlier, "--subscription", "totals")["events"] == []
+
+    statements = json.loads(events.describe_event_bus(Name="explained")["Policy"])["Statement"]
+    deny = {"Sid": "hr", "Effect": "Deny", "Principal": {"AWS": A}, "Action": "events:PutRule", "Resource": statements[0]["Resource"]}
+    events.put_permission(EventBusName="explained", Policy=policy(*statements, deny | {"Condition": {"StringEquals": {"events:source": "hr"}}}))
+    assert "every event" in busbar(team, *explain, status=1)

@@ -276,7 +276,7 @@ struct DenyTable {
             ("ListSubscribers", bus, "'bus':'b'", "events:ListRules"),
             (
                 "DescribeSubscription GetSubscriptionLetterCauses PeekSubscriptionLetters ExportSubscriptionLetters "
-                    + "TestSubscriptionRedrive RedriveSubscriptionLetters",
+                    + "TestSubscriptionRedrive RedriveSubscriptionLetters ExplainSubscription",
                 rule, "'rule':'\(rule.arn)'", "events:DescribeRule"
             ),
             ("GetLinkPolicy", rule, "'bus':'b','rule':'r','target':'t'", "events:ListTargetsByRule"),
