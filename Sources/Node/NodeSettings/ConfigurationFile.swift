@@ -91,7 +91,11 @@ package enum ConfigurationFile {
     ///
     /// - Throws: ``Invalid`` when it is empty, is not YAML, or has a tag or a key twice.
     package static func read(_ text: String, file: String, environment: [String: String]) throws -> Reading {
-        read(try root(of: text, file: file), file: file, environment: environment)
+        let written: Node = try root(of: text, file: file)
+        let completed: (root: Node, warning: String)? = KnownGroup.completing(written, of: file)
+        var reading: Reading = read(completed?.root ?? written, file: file, environment: environment)
+        if let completed { reading.configuration.warnings.append(completed.warning) }
+        return reading
     }
 
     static func read(_ node: Node, file: String, environment: [String: String]) -> Reading {

@@ -29,6 +29,8 @@ struct ServeCommand: AsyncParsableCommand {
             return try await SupersededProcess.run(loaded.configuration, record)
         }
         if loaded.configuration.cellMembers != nil { loaded.configuration.vocabulary = PolicyCommand.vocabulary() }
+        // A full disk must not keep the node from starting.
+        do { try KnownGroup.record(loaded.configuration) } catch { StandardStreams.say("warning: \(error)") }
         var configuration = loaded.configuration
         // A member gets its identities from the cell. If it cannot use them, it is unfit to lead, but still votes.
         guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }

@@ -1,3 +1,5 @@
+import SansIO
+
 /// What one source in a member's files has that the cell has not dealt with.
 package struct FileInput: Codable, Equatable, Sendable {
     package enum Intent: Int, Codable, Comparable, Sendable {
@@ -76,9 +78,16 @@ extension CellState {
 
     /// Applies what was edited in the files of a member. Returns why some edits are not applied, by key. Most of those are offered
     /// again with the next reload.
-    ///
-    /// Call ``settleSecrets(since:departed:spared:_:)`` afterwards.
-    package mutating func take(_ inputs: [FileInput], _ ports: IdentityPorts) -> [String: String] {
+    package mutating func take(_ inputs: [FileInput], by author: String, at time: Timestamp, _ ports: IdentityPorts) -> [String: String] {
+        let former: CellState = self
+        let refusals: [String: String] = take(inputs, ports)
+        settleSecrets(since: former, spared: Self.secrets(in: inputs, ports), ports)
+        recordIdentities(since: former, by: author, at: time, ports)
+        noteFileEdits(since: former, by: author, at: time)
+        return refusals
+    }
+
+    private mutating func take(_ inputs: [FileInput], _ ports: IdentityPorts) -> [String: String] {
         guard !inputs.isEmpty else { return [:] }
         for input in inputs where !knows(input.source, of: input.member) { meet(input) }
         var reviews: [FileReview] = []
@@ -104,7 +113,7 @@ extension CellState {
         return refusals
     }
 
-    /// The edits of accounts and settings that ``take(_:_:)`` would make.
+    /// The edits of accounts and settings that ``take(_:by:at:_:)`` would make.
     package func edits(for inputs: [FileInput], _ ports: IdentityPorts) -> [StateEdit] {
         guard inputs.contains(where: { !$0.changes.isEmpty }) else { return [] }
         var next: CellState = self
@@ -114,7 +123,7 @@ extension CellState {
     }
 
     /// The secrets that files name. One that moves to another user is not deleted, even if the move is refused.
-    package static func secrets(in inputs: [FileInput], _ ports: IdentityPorts) -> Set<String> {
+    private static func secrets(in inputs: [FileInput], _ ports: IdentityPorts) -> Set<String> {
         var found: Set<String> = []
         for input in inputs {
             for case (let key, let value?) in input.changes where IdentityKey(key)?.isAccessKey == true {

@@ -100,23 +100,11 @@ extension StateFiles {
         {
             .init(own, isAdopted: isIdentityFileAdopted)
         }
-        _ = state.take([input].compactMap { $0 }, ports)
+        _ = state.take([input].compactMap { $0 }, by: "", at: .zero, ports)
     }
 }
 
 extension CellState {
-    /// Applies the edits of files, and completes what follows from them. Returns the refusals by key.
-    mutating func take(_ inputs: [FileInput], by author: String, at time: Timestamp, _ ports: IdentityPorts) -> [String:
-        String]
-    {
-        let former: CellState = self
-        let refusals: [String: String] = take(inputs, ports)
-        settleSecrets(since: former, spared: Self.secrets(in: inputs, ports), ports)
-        recordIdentities(since: former, by: author, at: time, ports)
-        noteFileEdits(since: former, by: author, at: time)
-        return refusals
-    }
-
     /// Gives the identities a new version if they differ from the former ones. Readers use it to skip decoding.
     mutating func noteIdentities(since former: CellState) {
         guard revision != former.revision,

@@ -115,8 +115,13 @@ package struct CellGroup: Equatable, Sendable {
         guard TextFile.isRegular(file) else { return nil }
         let text: String
         do { text = try TextFile.read(file, limit: .configuration) } catch { return nil }
-        guard text.contains(#/(^|\n)["']?group["']? *:/#.matchingSemantics(.unicodeScalar)) else { return nil }
-        let root: Node = try ConfigurationFile.root(of: text, file: file)
+        let hasSection: Bool = text.contains(#/(^|\n)["']?group["']? *:/#.matchingSemantics(.unicodeScalar))
+        let written: Node
+        do { written = try ConfigurationFile.root(of: text, file: file) } catch {
+            guard hasSection else { return nil }
+            throw error
+        }
+        let root: Node = KnownGroup.completing(written, of: file)?.root ?? written
         guard root.mapping?["group"] != nil else { return nil }
         let problems: ConfigurationReader.Problems = ConfigurationReader.Problems(folder: FileFolder(of: file))
         let reader: ConfigurationReader = ConfigurationReader(root, path: "", problems: problems)

@@ -62,7 +62,8 @@ package struct GroupMachine: Sendable {
     private func list(_ cells: [String], in file: String) throws -> Bool {
         let text: String = try ConfigurationFile.text(file)
         let root: Node = try ConfigurationFile.root(of: text, file: file)
-        guard root["group"]?["cells"]?.sequence?.compactMap(\.string) != cells else { return false }
+        let inUse: Node = KnownGroup.completing(root, of: file)?.root ?? root
+        guard inUse["group"]?["cells"]?.sequence?.compactMap(\.string) != cells else { return false }
         let port: Int =
             try root["group"]?["port"]?.wholeNumber
             ?? Int(GroupPorts(of: name, first: name, firstPeerPort: root["peers"]?["port"]?.wholeNumber ?? 0).api)
@@ -80,6 +81,7 @@ package struct GroupMachine: Sendable {
             )
         else { throw unusual }
         let path: String = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
+        if let data = root["data"]?.string { try KnownGroup.forget(in: FileFolder(of: file).path(data)) }
         try DurableFile.write(Array(edited.utf8), to: path, like: path)
         return true
     }

@@ -64,8 +64,7 @@ final class LeaderService {
     /// Completes with the states before and after, if the edits are acknowledged.
     func take(_ inputs: [FileInput], acknowledged: @escaping (CellState, CellState) -> Void) {
         var next = content
-        _ = next.state.take(inputs, TenantLedger.ports)
-        next.state.settleSecrets(since: content.state, TenantLedger.ports)
+        _ = next.state.take(inputs, by: site.name, at: clock.now, TenantLedger.ports)
         write(next) { [former = content.state, state = next.state] in acknowledged(former, state) }
     }
 

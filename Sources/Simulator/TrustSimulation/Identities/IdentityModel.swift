@@ -1,0 +1,96 @@
+import Replication
+
+/// The entries of identities in a simpler form than a node's. Each secret is a word that is used only once.
+enum IdentityEntry {
+    static func account(quota: Int, other: Int = 0) -> String { #"{"other":\#(other),"quotas":{"q":\#(quota)}}"# }
+
+    static func key(at key: String, secret: String, isActive: Bool = true) -> String {
+        FileSource.accounts.contains(key) ? secret : #"{"active":\#(isActive),"sealed":"\#(secret)"}"#
+    }
+
+    static func secret(_ key: String, _ value: String) -> String {
+        String(value.split(separator: "\"").dropLast(FileSource.accounts.contains(key) ? 0 : 1).last ?? "")
+    }
+
+    static func numbers(in account: String) -> (other: Int, quota: Int) {
+        let numbers: [Int] = account.split { !$0.isNumber }.compactMap { Int($0) }
+        return (numbers[0], numbers[1])
+    }
+
+    static func isIdentity(_ key: String) -> Bool {
+        FileSource.accounts.contains(key) || FileSource.identities.contains(key)
+    }
+
+    static func isKey(_ key: String) -> Bool { isIdentity(key) && key.split(separator: "/").dropLast().last == "key" }
+
+    static func account(of key: String) -> String { String(key.split(separator: "/")[1]) }
+
+    static func mark(of key: String) -> String { CellState.inactivePrefix + (key.split(separator: "/").last ?? "") }
+
+    /// An entry and its parents.
+    static func lineage(of key: String) -> [String] { Array(sequence(first: key, next: CellState.parent)) }
+}
+
+/// A cell, or a single node, with the files of its members.
+struct IdentityCell {
+    struct Member {
+        let name: String
+        var file: [String: String] = [:]
+        /// The file at its last reload.
+        var reloaded: [String: String] = [:]
+        /// The keys of that file that the cell then had, with their secrets.
+        var live: [String: String] = [:]
+        /// The entries that its files have had at any reload.
+        var declared: Set<String> = []
+        var queue: [IdentityCommand] = []
+    }
+
+    var state: CellState = CellState()
+    var members: [Member]
+    /// What configuration management has had for the cell, oldest first.
+    var versions: [[String: String]] = [[:]]
+
+    init(members count: Int) { members = (1...count).map { Member(name: "m\($0)") } }
+
+    var identities: [String: String] { state.entries.filter { IdentityEntry.isIdentity($0.key) } }
+
+    /// The secrets of all keys, and whether each works.
+    var secrets: [String: Bool] {
+        state.entries.reduce(into: [:]) { found, entry in
+            guard IdentityEntry.isKey(entry.key) else { return }
+            found[IdentityEntry.secret(entry.key, entry.value)] =
+                !entry.value.hasPrefix(#"{"active":false"#) && state.entries[IdentityEntry.mark(of: entry.key)] == nil
+        }
+    }
+
+    func inputs(of member: Int, _ intents: [FileSource: FileInput.Intent]) -> [FileInput] {
+        FileSource.allCases.compactMap { source in
+            guard let intent = intents[source] else { return nil }
+            let file: [String: String] = source.entries(in: members[member].file)
+            return FileInput(source, of: members[member].name, entries: file, intent: intent, for: state) { .init(file) }
+        }
+    }
+}
+
+/// What the operator has been told, apart from the rules that it checks.
+struct IdentityLedger {
+    /// The secrets that a cell has had.
+    var seen: Set<String> = []
+    /// Those that were gone at some time.
+    var deleted: Set<String> = []
+    /// Those that were inactive, and that no command has activated since.
+    var inactive: Set<String> = []
+    /// Those that a command has deleted, wherever they were by then.
+    var doomed: Set<String> = []
+    /// The entries that commands have made.
+    var made: Set<String> = []
+
+    /// Takes what all cells have now, and returns what should not work.
+    mutating func observe(_ secrets: [String: Bool]) -> [String] {
+        let wrong: [String] = secrets.filter { $0.value && (deleted.contains($0.key) || inactive.contains($0.key)) }.keys.sorted()
+        deleted.formUnion(seen.filter { secrets[$0] == nil })
+        inactive.formUnion(secrets.filter { !$0.value }.keys)
+        seen.formUnion(secrets.keys)
+        return wrong
+    }
+}
