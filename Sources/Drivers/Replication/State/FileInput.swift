@@ -78,7 +78,9 @@ extension CellState {
 
     /// Applies what was edited in the files of a member. Returns why some edits are not applied, by key. Most of those are offered
     /// again with the next reload.
-    package mutating func take(_ inputs: [FileInput], by author: String, at time: Timestamp, _ ports: IdentityPorts) -> [String: String] {
+    package mutating func take(_ inputs: [FileInput], by author: String, at time: Timestamp, _ ports: IdentityPorts)
+        -> [String: String]
+    {
         let former: CellState = self
         let refusals: [String: String] = take(inputs, ports)
         settleSecrets(since: former, spared: Self.secrets(in: inputs, ports), ports)

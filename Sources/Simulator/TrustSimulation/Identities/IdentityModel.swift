@@ -67,7 +67,9 @@ struct IdentityCell {
         FileSource.allCases.compactMap { source in
             guard let intent = intents[source] else { return nil }
             let file: [String: String] = source.entries(in: members[member].file)
-            return FileInput(source, of: members[member].name, entries: file, intent: intent, for: state) { .init(file) }
+            return FileInput(source, of: members[member].name, entries: file, intent: intent, for: state) {
+                .init(file)
+            }
         }
     }
 }
@@ -87,7 +89,8 @@ struct IdentityLedger {
 
     /// Takes what all cells have now, and returns what should not work.
     mutating func observe(_ secrets: [String: Bool]) -> [String] {
-        let wrong: [String] = secrets.filter { $0.value && (deleted.contains($0.key) || inactive.contains($0.key)) }.keys.sorted()
+        let wrong: [String] = secrets.filter { $0.value && (deleted.contains($0.key) || inactive.contains($0.key)) }
+            .keys.sorted()
         deleted.formUnion(seen.filter { secrets[$0] == nil })
         inactive.formUnion(secrets.filter { !$0.value }.keys)
         seen.formUnion(secrets.keys)

@@ -59,7 +59,8 @@ package struct IdentityRun {
         ports.hasData = { $0.utf8.last.map { $0.isMultiple(of: 2) } == true }
         ports.errors = { edits, _ in
             let refused: [StateEdit] = edits.filter {
-                $0.value != nil && IdentityEntry.isIdentity($0.key) && foreign.contains(IdentityEntry.account(of: $0.key))
+                $0.value != nil && IdentityEntry.isIdentity($0.key)
+                    && foreign.contains(IdentityEntry.account(of: $0.key))
             }
             return Dictionary(refused.map { ($0.key, "not covered") }) { $1 }
         }
@@ -92,7 +93,8 @@ package struct IdentityRun {
             let number: Int = generator.below(4)
             entries[key] =
                 generator.chance(0.5)
-                ? IdentityEntry.account(quota: number, other: former.other) : IdentityEntry.account(quota: former.quota, other: number)
+                ? IdentityEntry.account(quota: number, other: former.other)
+                : IdentityEntry.account(quota: former.quota, other: number)
         } else if CellState.parent(of: key) == nil, generator.chance(0.4) {
             let user: String = "\(key)/user/\(word("u"))"
             entries[user] = IdentityEntry.account(quota: 1)
@@ -116,7 +118,9 @@ extension IdentityRun {
         // The reload may come much later.
         guard generator.chance(0.85) else { return }
         let intent: FileInput.Intent = generator.pick([.apply, .apply, .apply, .confirm, .overwrite]) ?? .apply
-        let intents: [FileSource: FileInput.Intent] = [.accounts: intent, .identities: intent == .overwrite ? .apply : intent]
+        let intents: [FileSource: FileInput.Intent] = [
+            .accounts: intent, .identities: intent == .overwrite ? .apply : intent,
+        ]
         reload(member, of: cell, intents)
         let once: [String: String] = cells[cell].identities
         reload(member, of: cell, intents)
@@ -153,17 +157,22 @@ extension IdentityRun {
             return
         }
         for key in before.keysDiffering(from: after) {
-            let isOwn: Bool = IdentityEntry.lineage(of: key).contains { member.declared.contains($0) && file[$0] == nil }
+            let isOwn: Bool = IdentityEntry.lineage(of: key).contains {
+                member.declared.contains($0) && file[$0] == nil
+            }
             if after[key] == nil, ledger.made.contains(key) || file[key] != nil || !isOwn && intent != .overwrite {
                 violations.append("\(key) has vanished with a reload")
             }
             if after[key] != nil, file[key] == nil { violations.append("\(key) comes from no file") }
         }
         for (key, secret) in member.live.sorted(by: <) where source.contains(key) && file[key] == nil {
-            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret { violations.append("the removal of \(key) is lost") }
+            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret {
+                violations.append("the removal of \(key) is lost")
+            }
             figures["removed keys", default: 0] += 1
         }
-        for (key, value) in file.sorted(by: <) where member.reloaded[key] == nil && after[key] == nil && refusals[key] == nil {
+        for (key, value) in file.sorted(by: <)
+        where member.reloaded[key] == nil && after[key] == nil && refusals[key] == nil {
             let isNew: Bool = IdentityEntry.isKey(key) && !ledger.seen.contains(IdentityEntry.secret(key, value))
             if isNew { violations.append("the new \(key) is neither applied nor refused") }
         }
@@ -204,7 +213,10 @@ extension IdentityRun {
         let before: [String: String] = cells[cell].identities.merging(marks) { $1 }
         var after: [String: String] = edited(before, byCommand: true)
         for (key, value) in before where IdentityEntry.isKey(key) && after[key] == nil {
-            let tombstone: StateEdit = CellState.tombstone(IdentityEntry.secret(key, value), of: IdentityEntry.account(of: key))
+            let tombstone: StateEdit = CellState.tombstone(
+                IdentityEntry.secret(key, value),
+                of: IdentityEntry.account(of: key)
+            )
             after[tombstone.key] = tombstone.value
         }
         return before == after ? nil : IdentityCommand(from: before, to: after, by: "a command")
@@ -229,7 +241,9 @@ extension IdentityRun {
         }
         for (key, value) in former.identities.sorted(by: <) {
             let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.secret(key, value) : nil
-            if after[key] == nil, removed.isDisjoint(with: IdentityEntry.lineage(of: key)), secret.map(ledger.doomed.contains) != true {
+            if after[key] == nil, removed.isDisjoint(with: IdentityEntry.lineage(of: key)),
+                secret.map(ledger.doomed.contains) != true
+            {
                 violations.append("\(key) has vanished with a command")
             }
             let activates: Bool = command.changes.contains { $0.key == key || $0.key == IdentityEntry.mark(of: key) }
@@ -239,7 +253,9 @@ extension IdentityRun {
 
     /// The account takes its tombstones along. The files of its former cell still declare it.
     private mutating func move(from cell: Int) {
-        guard let account = generator.pick(cells[cell].identities.keys.sorted()).map(IdentityEntry.account(of:)) else { return }
+        guard let account = generator.pick(cells[cell].identities.keys.sorted()).map(IdentityEntry.account(of:)) else {
+            return
+        }
         var entries: [String: String] = cells[cell].identities.filter { IdentityEntry.account(of: $0.key) == account }
         for key in entries.keys where IdentityEntry.isKey(key) {
             entries[IdentityEntry.mark(of: key)] = cells[cell].state.entries[IdentityEntry.mark(of: key)]
@@ -253,7 +269,8 @@ extension IdentityRun {
         run(IdentityCommand(from: [:], to: arriving, by: "a move"), in: 1 - cell, ports: ports)
         run(IdentityCommand(from: entries, to: [:], departed: [account], by: "a move"), in: cell, ports: ports)
         let now: [String: Bool] = cells[0].secrets.merging(cells[1].secrets) { $1 }
-        for (secret, works) in secrets.sorted(by: { $0.key < $1.key }) where now[secret] != works && !ledger.doomed.contains(secret) {
+        for (secret, works) in secrets.sorted(by: { $0.key < $1.key })
+        where now[secret] != works && !ledger.doomed.contains(secret) {
             violations.append("the move has changed the secret \(secret)")
         }
         ledger.inactive.formUnion(secrets.filter { !$0.value }.keys)
