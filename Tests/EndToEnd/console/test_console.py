@@ -74,3 +74,9 @@ def test_chromium_shares_a_retained_bus_and_pauses_rewinds_and_revokes_a_subscri
 @pytest.mark.deadline(1_200)
 def test_chromium_signs_in_through_a_provider_at_a_gateway(workspace):
     workspace.script("console_sign_in.py", need("oidc"), nodes=[f"west/west-{number}=*" for number in (1, 2, 3)])
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
+def test_chromium_finds_a_bus_builds_a_filter_and_hears_of_a_renamed_field(workspace):
+    workspace.script("console_catalog.py")

@@ -35,7 +35,7 @@ def test_the_examples_work_as_written(dev, script):
     dev.script(script, BUSBAR)
 
 
-@pytest.mark.parametrize("name", ["queues", "targets", "expressions", "ordered-rules", "schedules", "subscriptions", "retained-buses", "health"])
+@pytest.mark.parametrize("name", ["queues", "targets", "expressions", "ordered-rules", "schedules", "subscriptions", "retained-buses", "catalog", "health"])
 def test_a_guide_prints_what_it_says(dev, workspace, name):
     guide = pages.read(f"docs/guides/{name}.md")
     setup = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")

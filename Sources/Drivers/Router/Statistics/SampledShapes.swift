@@ -80,14 +80,7 @@ package final class SampledShapes {
 
     /// Counts an event that a bus takes.
     func note(_ event: ArrivingEvent, on address: BusAddress, at now: Timestamp) {
-        var key: UInt64 = 0
-        var found: Int = 0
-        EnvelopeMember.visitTexts(of: event.bytes, from: event.start) { member, value in
-            guard member == .source || member == .detailType else { return true }
-            key ^= Fingerprint.of(event.bytes[value.range], after: UInt64(member.rawValue))
-            found += 1
-            return found < 2
-        }
+        let key: UInt64 = KindKey.of(event)
         if latest?.address != address { latest = accounts[address.account]?.buses[address] }
         guard let kind = latest?.kinds[key], kind.samples >= Self.firstSamples, kind.skipped < Self.eventsPerSample,
             now - kind.sampledAt < Self.sampleInterval
@@ -179,4 +172,56 @@ package final class SampledShapes {
         guard let account = accounts.removeValue(forKey: owner) else { return }
         for bus in account.buses.values { remove(bus, of: account) }
     }
+}
+
+/// The fingerprint of the source and the detail type of an event.
+private enum KindKey {
+    /// Where the ID ends in an envelope that Busbar has written.
+    private static let endOfID: Int = 57
+
+    static func of(_ event: ArrivingEvent) -> UInt64 {
+        if let key = event.bytes.withUnsafeBufferPointer({ ofUsualEnvelope($0, from: event.start) }) { return key }
+        var (key, found): (UInt64, Int) = (0, 0)
+        EnvelopeMember.visitTexts(of: event.bytes, from: event.start) { member, value in
+            guard member == .source || member == .detailType else { return true }
+            key ^= event.bytes[value.range].reduce(seed(member), mix)
+            found += 1
+            return found < 2
+        }
+        return key
+    }
+
+    /// The same without the JSON reader; nil if the members have another order, or escapes.
+    private static func ofUsualEnvelope(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64? {
+        var index: Int = start + endOfID
+        guard let type = hash(.detailType, behind: "\",\"detail-type\":\"", in: bytes, at: &index),
+            let source = hash(.source, behind: "\",\"source\":\"", in: bytes, at: &index)
+        else { return nil }
+        return type ^ source
+    }
+
+    private static func hash(
+        _ member: EnvelopeMember,
+        behind opening: StaticString,
+        in bytes: UnsafeBufferPointer<UInt8>,
+        at index: inout Int
+    ) -> UInt64? {
+        let length: Int = opening.utf8CodeUnitCount
+        guard index + length < bytes.count else { return nil }
+        for offset in 0..<length where bytes[index + offset] != opening.utf8Start[offset] { return nil }
+        index += length
+        var value: UInt64 = seed(member)
+        while index < bytes.count, bytes[index] != UInt8(ascii: "\\") {
+            if bytes[index] == UInt8(ascii: "\"") { return value }
+            value = mix(value, bytes[index])
+            index += 1
+        }
+        return nil
+    }
+
+    private static func seed(_ member: EnvelopeMember) -> UInt64 {
+        0xCBF2_9CE4_8422_2325 ^ UInt64(member.rawValue) << 32
+    }
+
+    private static func mix(_ hash: UInt64, _ byte: UInt8) -> UInt64 { (hash ^ UInt64(byte)) &* 0x0000_0100_0000_01B3 }
 }

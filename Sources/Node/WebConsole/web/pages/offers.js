@@ -1,6 +1,7 @@
 // The catalog: the buses that the account may subscribe to, and what each offers.
 import { describeOffer, listOffers, presenceText, publishedFields, typeName, typePattern } from "../api/offers.js";
 import { tenant } from "../api/session.js";
+import { account } from "../ui/accounts.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -36,7 +37,7 @@ export async function offersPage(view) {
     const listed = table(rows, [
       { title: "Bus", cell: ({ bus, name }) => link(href(["catalog", bus]), name) },
       { title: "Kind", cell: kindBadge },
-      { title: "Owner", cell: ({ owner }) => (owner === tenant().account ? "You" : owner) },
+      { title: "Owner", cell: ({ owner }) => (owner === tenant().account ? "You" : account(owner)) },
       { title: "Region", cell: ({ region }) => region },
       { title: "Description", cell: ({ description }) => muted(description) },
     ]);
