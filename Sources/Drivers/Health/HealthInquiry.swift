@@ -16,8 +16,12 @@ struct HealthInquiry {
 
     let rule: String
     let id: String
+    /// Whether a letter from the subscriber's own queue has reached the target, which the owner cannot see.
+    var hasRedriven: Bool = false
 
-    var bytes: [UInt8] { JSONValue.object(["rule": .string(rule), "id": .string(id)]).bytes }
+    var bytes: [UInt8] {
+        JSONValue.object(["rule": .string(rule), "id": .string(id), "redriven": .bool(hasRedriven)]).bytes
+    }
 }
 
 extension HealthInquiry {
@@ -25,6 +29,6 @@ extension HealthInquiry {
         guard bytes.count <= 2_048, let object = JSONObject(untrusted: bytes), let rule = object["rule"]?.string,
             let id = object["id"]?.string
         else { return nil }
-        self.init(rule: rule, id: id)
+        self.init(rule: rule, id: id, hasRedriven: object["redriven"]?.bool == true)
     }
 }

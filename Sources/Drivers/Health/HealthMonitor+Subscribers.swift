@@ -144,15 +144,28 @@ extension HealthMonitor {
         entry.condition = TargetCondition(target: entry.condition.target)
     }
 
-    /// Asks the owner about a report that it has not repeated. Without an answer, the report stays.
-    private func inquire(about entry: HealthEntry) {
+    package func noteRedrive(ofSubscription rule: String, target id: String, to bus: BusAddress) {
+        let name: TargetName = TargetName(
+            kind: .subscription,
+            rule: rule,
+            id: id,
+            account: bus.account,
+            region: bus.region
+        )
+        guard let entry: HealthEntry = self[name], entry.isFailing, !entry.reporting.isInFlight else { return }
+        inquire(about: entry, hasRedriven: true)
+    }
+
+    /// Asks the owner about a report that it has not repeated, or that a redrive has outdated. Without an answer, the report stays.
+    private func inquire(about entry: HealthEntry, hasRedriven: Bool = false) {
         guard !entry.condition.isFine, let owner = BusAddress.rule(arn: entry.name.rule)?.bus.account else { return }
-        let inquiry: HealthInquiry = HealthInquiry(rule: entry.name.rule, id: entry.name.id)
+        let inquiry: HealthInquiry = HealthInquiry(rule: entry.name.rule, id: entry.name.id, hasRedriven: hasRedriven)
         guard context.isRemote(owner), let forwarder = context.forwarder else {
             if !context.isPaused(owner) { take(answer(to: inquiry, of: entry.name.account, for: owner), for: entry) }
             return
         }
-        guard entry.reporting.confirmedAt.isOlder(than: HealthPace.silence, at: now) else { return }
+        guard hasRedriven || entry.reporting.confirmedAt.isOlder(than: HealthPace.silence, at: now) else { return }
+        entry.reporting.isInFlight = true
         entry.reporting.confirmedAt = now
         let reportedAt: Timestamp? = entry.record.reportedAt
         let frame: CallFrame = CallFrame(
@@ -162,6 +175,7 @@ extension HealthMonitor {
             body: inquiry.bytes
         )
         forwarder.call(frame, timeout: Self.callTimeout, isIdempotent: true) { [weak self] result in
+            entry.reporting.isInFlight = false
             guard let self, case .success(let body) = result, entry.record.reportedAt == reportedAt,
                 let answer = HealthInquiry.Answer(rawValue: String(decoding: body, as: UTF8.self))
             else { return }
@@ -194,7 +208,12 @@ extension HealthMonitor {
             account: owner,
             region: bus.region
         )
-        if self[name]?.record.subscriber == subscriber { return .reporting }
+        if let entry: HealthEntry = self[name], entry.record.subscriber == subscriber {
+            // Deliveries that still wait show by themselves whether the target works.
+            let waits: Bool = entry.hold != nil || entry.revisions.contains { backlog(of: $0) > 0 }
+            if inquiry.hasRedriven, !waits, entry.succeed() { review(owner, within: HealthPace.soon) }
+            return .reporting
+        }
         return name.definition(in: state)?.subscription?.account == subscriber ? .fine : .gone
     }
 }

@@ -18,6 +18,8 @@ package protocol DeliveryObserver: AnyObject {
     func noteExpiry(of count: UInt64, in queue: QueueKey, areKept: Bool)
     /// The subscriptions of a bus have changed, so letters in its kept queue may belong to other rules now.
     func noteRenaming(ofLettersIn queue: QueueKey)
+    /// A letter in a subscriber's own dead-letter queue has reached its bus.
+    func noteRedrive(ofSubscription rule: String, target id: String, to bus: BusAddress)
     /// A subscriber has an obstacle, lags close to the retention, or has lost so many events.
     func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64)
     /// A classic bus with subscriptions has an event, at a steady time.

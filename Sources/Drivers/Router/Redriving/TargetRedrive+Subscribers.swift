@@ -44,9 +44,10 @@ extension TargetRedrive {
         if case .refused(let refusal) = intake.take(way.arrival(by: path), by: path, into: &batch) {
             return completion(Self.outcome(of: refusal, on: way.bus))
         }
-        intake.append(batch) { result in
-            guard case .failure(let error) = result else { return completion(.taken) }
-            completion(.refused(error.reason))
+        intake.append(batch) { [context] result in
+            if case .failure(let error) = result { return completion(.refused(error.reason)) }
+            context.observer?.noteRedrive(ofSubscription: way.rule, target: way.targetID, to: way.bus)
+            completion(.taken)
         }
     }
 
@@ -66,6 +67,7 @@ extension TargetRedrive {
 /// The hop that a subscriber's letter has failed to make.
 private struct SubscriberWay {
     let rule: String
+    let targetID: String
     let origin: BusAddress
     let bus: BusAddress
     let role: String
@@ -73,13 +75,14 @@ private struct SubscriberWay {
 
     init?(of letter: StoredLetter, in subscriber: AccountID) {
         guard let role = letter.attribute(KeptDelivery.roleAttribute), let origin = letter.bus,
-            let bus = BusAddress(arn: letter.target), bus.account == subscriber, let event = letter.kept?.event
+            let bus = BusAddress(arn: letter.target), bus.account == subscriber, let kept = letter.kept
         else { return nil }
         rule = letter.rule
         self.origin = origin
         self.bus = bus
         self.role = role
-        self.event = event
+        targetID = kept.targetID
+        event = kept.event
     }
 
     func path(in context: RouterContext) -> IntakePath {

@@ -90,8 +90,12 @@ import Testing
         scene.denyAnn("'Action':'events:PutEvents','Resource':'\(scene.inbox)'")
         #expect(scene.text("inspect:RedriveDeadLetters", "'queue':'dead'", user: "ann").contains("explicit deny"))
         #expect(scene.received == [] && queued(scene) == 1)
+        scene.peers.run(.seconds(40))
+        #expect(try scene.health().first?["state"] == "failing")
         #expect(scene.text("inspect:RedriveDeadLetters", "'queue':'dead'").contains("'done':1"))
         #expect(scene.received == ["1"] && queued(scene) == 0)
+        scene.peers.run(.seconds(120))
+        #expect(try scene.health().first?["state"] != "failing")
     }
 
     @Test(arguments: oneAndTwo, Barrier.allCases) func aStoppedEventStaysWithTheOwner(
