@@ -24,7 +24,8 @@ import Testing
         #expect(Set(ServiceFixture.all.keys).isSubset(of: Self.registered))
     }
 
-    @Test(arguments: registered) func aFullDiskTakesASuspensionAndAPurge(service: String) throws {
+    @Test(arguments: TestScale.isLong ? registered : ["archives", "function-code", "retained-bus", "queues"])
+    func aFullDiskTakesASuspensionAndAPurge(service: String) throws {
         let fixture = try #require(ServiceFixture.all[service])
         try TestCluster.run { cluster in
             cluster.isEncrypted = true
@@ -36,7 +37,8 @@ import Testing
             try #require(throws: (any Error).self) { try node.write("x", at: "x") }
             try TestClient(account, at: node).suspend()
             try node.purge(account)
-            let remaining = try node.rows(of: account)
+            // The list of hosted accounts is written again when there is space.
+            let remaining = try node.rows(of: account).filter { !$0.hasPrefix("meta/hosted ") }
             #expect(remaining == [])
         }
     }
