@@ -20,31 +20,8 @@ extension DenyTable {
         let role = DenyRow.Resource(arn: scene.role, spellings: scene.spellings(scene.role, anyPartition: true))
         let (newBus, newSubscriber) = (scene.arn("events", "event-busv2/log/*"), scene.arn("events", "subscriber/s/*"))
         let (named, tags) = ("'SubscriberArn':'\(subscriber.arn)'", "'Tags':{'k':'v'}")
-        let busByName = DenyRow.Resource(arn: bus.arn, spellings: ["log", bus.arn], isTagged: true)
-        let byName = DenyRow.Resource(arn: subscriber.arn, spellings: ["s", subscriber.arn], isTagged: true)
-        let rewind = "'subscriber':'s','to':'start'"
         let table: [[DenyRow]] = [
-            retainedViews("GetRetainedBus", busByName, "'bus':'@'", "@ events:DescribeEventBus"),
-            retainedViews("ListBusSubscribers", busByName, "'bus':'@'", "@ events:ListSubscribers"),
-            retainedViews("TailRetainedBus", busByName, "'bus':'@'", "busbar:TailEvents"),
-            retainedViews("ListCatalog", .init(arn: "*"), "", "@"),
-            [bus.arn, scene.arn("events", "event-bus/b")].flatMap { arn in
-                let sample = PipeScene.quoted("{'source':'s','detail-type':'t','detail':{}}")
-                let resource = DenyRow.Resource(arn: arn, isTagged: true)
-                return retainedViews("DescribeCatalog", resource, "'bus':'@'", "@ busbar:TailEvents")
-                    + retainedViews("TestEvents", resource, "'bus':'@','events':[\(sample)]", "@")
-            },
-            retainedViews("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
-            retainedViews(
-                "ExplainSubscriber",
-                byName,
-                "'subscriber':'@'",
-                "busbar:ExplainEvent events:DescribeSubscriber"
-            ),
-            retainedViews("RetrySubscriber", byName, "'subscriber':'@'", "@"),
-            retainedViews("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),
-            retainedViews("RewindSubscriber", .init(arn: bus.arn, isTagged: true), rewind, "events:UpdateSubscriber"),
-            retainedViews("RewindSubscriber", .init(arn: scene.role), rewind, "iam:PassRole"),
+            retainedInspection(scene, bus: bus, subscriber: subscriber),
             retained(unowned, .init(arn: "*"), ""),
             retained("CreateEventBus", .init(arn: newBus), "'Name':'log'"),
             retained("CreateEventBus", .init(arn: newBus), "'Name':'log',\(tags)", action: "events:TagResource"),
@@ -101,6 +78,38 @@ extension DenyTable {
                 fields: fields
             )
         }
+    }
+
+    private static func retainedInspection(_ scene: DenyScene, bus: DenyRow.Resource, subscriber: DenyRow.Resource)
+        -> [DenyRow]
+    {
+        let busByName = DenyRow.Resource(arn: bus.arn, spellings: ["log", bus.arn], isTagged: true)
+        let byName = DenyRow.Resource(arn: subscriber.arn, spellings: ["s", subscriber.arn], isTagged: true)
+        let rewind = "'subscriber':'s','to':'start'"
+        let table: [[DenyRow]] = [
+            retainedViews("GetRetainedBus", busByName, "'bus':'@'", "@ events:DescribeEventBus"),
+            retainedViews("ListBusSubscribers", busByName, "'bus':'@'", "@ events:ListSubscribers"),
+            retainedViews("TailRetainedBus", busByName, "'bus':'@'", "busbar:TailEvents"),
+            retainedViews("ListCatalog", .init(arn: "*"), "", "@"),
+            [bus.arn, scene.arn("events", "event-bus/b")].flatMap { arn in
+                let sample = PipeScene.quoted("{'source':'s','detail-type':'t','detail':{}}")
+                let resource = DenyRow.Resource(arn: arn, isTagged: true)
+                return retainedViews("DescribeCatalog", resource, "'bus':'@'", "@ busbar:TailEvents")
+                    + retainedViews("TestEvents", resource, "'bus':'@','events':[\(sample)]", "@")
+            },
+            retainedViews("GetSubscriberStatus", byName, "'subscriber':'@'", "@ events:DescribeSubscriber"),
+            retainedViews(
+                "ExplainSubscriber",
+                byName,
+                "'subscriber':'@'",
+                "busbar:ExplainEvent events:DescribeSubscriber"
+            ),
+            retainedViews("RetrySubscriber", byName, "'subscriber':'@'", "@"),
+            retainedViews("RewindSubscriber", byName, "'subscriber':'@','to':'start'", "@ events:UpdateSubscriber"),
+            retainedViews("RewindSubscriber", .init(arn: bus.arn, isTagged: true), rewind, "events:UpdateSubscriber"),
+            retainedViews("RewindSubscriber", .init(arn: scene.role), rewind, "iam:PassRole"),
+        ]
+        return Array(table.joined())
     }
 
     private static func retainedViews(
