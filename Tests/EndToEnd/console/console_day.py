@@ -113,9 +113,19 @@ def live_through(minute, length):
     if minute not in NO_CONSUMER:
         consume(billing, "invoices")
     consume(shop, "payouts")
-    # A request that is open when the clock jumps would time out.
-    end = time.monotonic() + 1
-    while time.monotonic() < end and not is_down and shop("ListTargetHealth")["targets"] == [] and waiting(shop):
+    if not is_down and minute - length in OUTAGES[0]:
+        shop("RetryRule", bus="orders", rule="ship-orders")
+    # Retries are paced, and subscribers tell the owner their positions only now and then.
+    for _ in range(3):
+        settle(is_down)
+        advance(time.time() + 16)
+    settle(is_down)
+
+
+def settle(is_down):
+    """Wakes the node, and gives it a moment. A request that is open when the clock jumps would time out."""
+    end = time.monotonic() + 0.5
+    while waiting(shop) and not is_down and time.monotonic() < end:
         pass
 
 
@@ -161,21 +171,24 @@ part("a day passes, by the quarter of an hour and at last by the minute")
 begin = (time.time() // 86_400 + 1) * 86_400 + END * 60 + time.timezone
 for minute in [*range(5, DAY - 70, 15), *range(DAY - 70, DAY + 1)]:
     advance(begin + minute * 60 + 1)
+    settle(is_down=True)
     if minute == 1_400:
         command(analytics, "subscription", "pause", "forecast")
     live_through(minute, 15 if minute < DAY - 70 else 1)
 until("the refunds are letters", lambda: billing("ListSubscriptions", name="refunds")["subscriptions"][0]["letterCount"], 60)
-del os.environ["LD_PRELOAD"]
+# The console goes by the node's clock, so Chromium keeps its own.
+library = os.environ.pop("LD_PRELOAD")
 browser, ALL = Browser(), ["Rate", "Failures", "Backlog", "Lag"]
+os.environ["LD_PRELOAD"] = library
 
 part("the owner")
 show(shop)
 browser.see(f"shop ({A})")
-browser.see("events/s")
 look("overview", "")
+browser.see("events/min")
 equal(plotted(), ALL)
 if directory := os.environ.get("BUSBAR_SCREENSHOTS"):
-    browser.see("events/s")
+    browser.wait("!document.querySelector('.stats').innerText.includes('–')")
     browser.resize(1_440, browser.evaluate("document.documentElement.scrollHeight"))
     browser.screenshot(Path(directory, "console.png"))
 for name, path in (("bus", "buses/orders"), ("webhook", "destinations/carrier")):
@@ -191,7 +204,7 @@ browser.sign_out()
 part("a subscriber of a classic bus sees that its webhook fails, as the command does")
 show(billing)
 look("subscriber-overview", "")
-browser.wait("[...document.querySelectorAll('.senders strong')].filter(e => e.innerText === 'shop').length === 3")
+browser.wait("[...document.querySelectorAll('.senders strong')].filter(e => e.innerText.startsWith('shop')).length === 2")
 look("subscriptions", "subscriptions")
 browser.click("refunds")
 browser.see("Order refunded")

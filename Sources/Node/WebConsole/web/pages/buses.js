@@ -1,5 +1,5 @@
 import { call } from "../api/client.js";
-import { partsOfInbox } from "../subscriptions/parts.js";
+import { partsOfInbox, plainDescription } from "../subscriptions/parts.js";
 import { activityCard, busActivity } from "../ui/activity.js";
 import { destructive, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
@@ -91,7 +91,10 @@ const ruleList = (view, bus) =>
     },
     scope: (rule) => (record) => record.rule === rule.Arn,
     columns: [
-      { title: "Name", cell: (rule) => [resource(rule.Arn), h("small", "muted clamp", rule.Description)] },
+      {
+        title: "Name",
+        cell: (rule) => [resource(rule.Arn), h("small", "muted clamp", plainDescription(rule.Description))],
+      },
       {
         title: "State",
         cell: (rule) => healthState(rule.health, rule.ManagedBy ? badge("info", "Managed") : stateBadge(rule.State)),

@@ -3,6 +3,7 @@
 import { listConnections } from "../api/catalog.js";
 import { call } from "../api/client.js";
 import { narrow, readHealth } from "../api/health.js";
+import { plainDescription } from "../subscriptions/parts.js";
 import { activityCard, webhookActivity } from "../ui/activity.js";
 import { choice } from "../ui/choice.js";
 import { destructive, formDialog } from "../ui/dialog.js";
@@ -158,7 +159,12 @@ export async function destinationPage(view) {
     );
   };
   return [
-    heading(Name, destination.Description || "API destination", controls, link("#/destinations", "Webhooks")),
+    heading(
+      Name,
+      plainDescription(destination.Description) || "API destination",
+      controls,
+      link("#/destinations", "Webhooks"),
+    ),
     destination.Paused && pausedNotice(),
     healthPart(view.signal, scope),
     activityCard(webhookActivity(Name), view.signal),

@@ -18,16 +18,16 @@ import { verdictOf } from "../ui/verdict.js";
 import { empty, link, notice } from "../ui/widgets.js";
 import { grants } from "./sharing.js";
 
-/** @typedef {import("./workload.js").Rates} Rates */
+/** @typedef {Map<string, number>} Rates Events a minute, by ARN. Empty if the metrics cannot be read. */
 
 const maximumSenders = 5;
 
 /**
- * Nothing before the second reading.
+ * Nothing if it is not known.
  * @param {number | undefined} rate
  * @param {string} noun
  */
-const perSecond = (rate, noun) => rate !== undefined && `${number(rate)} ${noun}/s`;
+const perMinute = (rate, noun) => rate !== undefined && `${number(rate)} ${noun}/min`;
 
 /**
  * @param {{ name: string, label?: Content, icon: import("../ui/icons.js").IconName, url?: string }} place
@@ -52,8 +52,8 @@ const dotted = (...parts) => parts.filter(Boolean).flatMap((part, index) => (ind
  */
 const accountNode = (id, note, { url, style } = {}) =>
   node(
-    { name: id, label: named(id, (name) => name ?? id), icon: "account", url },
-    [named(id, (name) => name && h("span", "line", id)), note],
+    { name: id, label: named(id, (name) => (name ? [name, " ", h("small", "", id)] : id)), icon: "account", url },
+    note,
     style,
   );
 
@@ -127,14 +127,11 @@ async function linkPolicy(rule, target) {
 
 /**
  * @param {MapRule} rule
- * @param {TenantMap} map
  * @param {Health} health
  * @param {Rates} rates
  */
-function ruleBranch(rule, map, health, rates) {
-  // The count restarts each minute.
-  if ((rates.last.get(rule.arn)?.time ?? 0) < map.countedSince) rates.read(rule.arn, 0, map.countedSince - 1000);
-  const rate = rates.read(rule.arn, rule.matched, map.time);
+function ruleBranch(rule, health, rates) {
+  const rate = rates.get(rule.arn);
   const own = narrow(health, (one) => one.rule === rule.arn);
   const targets = rule.targets.map((target) => {
     const place = describe(target.arn);
@@ -159,7 +156,7 @@ function ruleBranch(rule, map, health, rates) {
     rate ? "flowing" : "",
     node(
       describe(rule.arn),
-      dotted(other(rule.createdBy) && "Subscription", rule.isEnabled ? perSecond(rate, "matches") : "Disabled"),
+      dotted(other(rule.createdBy) && "Subscription", rule.isEnabled ? perMinute(rate, "matches") : "Disabled"),
       !rule.isEnabled && "off",
     ),
     h("ul", "branches targets", targets),
@@ -178,16 +175,16 @@ function busTree(bus, map, health, rates) {
   const rules = map.rules.filter((rule) => rule.bus === bus.name);
   rules.sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
   const rest = bus.rules - rules.length;
-  const rate = rates.read(bus.arn, bus.accepted, map.time);
+  const rate = rates.get(bus.arn);
   return h(
     "div",
     "tree",
     senders(bus, health),
-    node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : perSecond(rate, "events"), "info"),
+    node(describe(bus.arn), rate === undefined ? count(bus.accepted, "event") : perMinute(rate, "events"), "info"),
     h(
       "ul",
       "branches rules",
-      rules.map((rule) => ruleBranch(rule, map, health, rates)),
+      rules.map((rule) => ruleBranch(rule, health, rates)),
       rest > 0 && h("li", "", link(href(["buses", bus.name]), count(rest, "more rule"), "node more")),
       bus.rules === 0 && h("li", "", link(href(["buses", bus.name, "new-rule"]), "Create a rule", "node more")),
     ),
@@ -222,16 +219,15 @@ function subscriberBranch(status, health) {
 
 /**
  * @param {RetainedMap["buses"][number]} bus
- * @param {number} time
  * @param {Health} health
  * @param {Rates} rates
  */
-function retainedTree({ arn, log, policy, subscribers, hasMore }, time, health, rates) {
+function retainedTree({ arn, log, policy, subscribers, hasMore }, health, rates) {
   const place = describe(arn);
-  const rate = log?.lastSequence === undefined ? undefined : rates.read(arn, log.lastSequence, time);
+  const rate = rates.get(arn);
   const notes = [
     log?.keyProblem ? "Its key cannot be used" : log ? `${count(log.events, "event")} retained` : "Retained bus",
-    rate !== undefined && perSecond(rate, "events"),
+    rate !== undefined && perMinute(rate, "events"),
   ];
   const owner = h("ul", "senders", h("li", "", accountNode(place.account, "Owner of the bus")));
   const page = place.url ?? "#/subscriptions";
@@ -239,7 +235,11 @@ function retainedTree({ arn, log, policy, subscribers, hasMore }, time, health, 
     "div",
     "tree",
     place.url ? senders({ name: place.name, arn, policy }, health) : owner,
-    node(place, notes.filter(Boolean).join(" · "), log?.keyProblem ? "bad" : "info"),
+    node(
+      place,
+      notes.map((note) => note && h("span", "line", note)),
+      log?.keyProblem ? "bad" : "info",
+    ),
     h(
       "ul",
       "branches rules",
@@ -289,7 +289,7 @@ export function drawMap(map, health, rates, retained) {
   const trees = buses.map((bus) => busTree(bus, map, health, rates));
   // Retained buses come before the classic ones that have no rules.
   const used = buses.map((bus) => bus.rules > 0).lastIndexOf(true) + 1;
-  trees.splice(used, 0, ...logs.map((bus) => retainedTree(bus, map.time, health, rates)));
+  trees.splice(used, 0, ...logs.map((bus) => retainedTree(bus, health, rates)));
   return [h("div", "map", legend, trees), retained && omissions(retained)];
 }
 

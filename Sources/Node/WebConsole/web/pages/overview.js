@@ -2,11 +2,11 @@ import { ownArn } from "../api/catalog.js";
 import { call } from "../api/client.js";
 import { letterCount, narrow, readHealth } from "../api/health.js";
 import { isDenied } from "../api/http.js";
-import { readSeries } from "../api/metrics.js";
+import { metricsOf, readSeries } from "../api/metrics.js";
 import { retainedMapReader } from "../api/retained-map.js";
 import { now, tenant } from "../api/session.js";
 import { account } from "../ui/accounts.js";
-import { accountActivity, activityCard, busActivity, ranges } from "../ui/activity.js";
+import { accountActivity, activityCard, busActivity, ranges, retainedBusActivity } from "../ui/activity.js";
 import { h, refill } from "../ui/dom.js";
 import { number, shortNumber } from "../ui/format.js";
 import { aboutBus, attention } from "../ui/health.js";
@@ -29,7 +29,7 @@ const recentMinutes = 4;
 function keptStat({ keptLetters }, { records }) {
   const elsewhere = records
     .filter(({ kind }) => kind === "subscription")
-    .reduce((sum, one) => sum + letterCount(one), 0);
+    .reduce((total, one) => total + letterCount(one), 0);
   const letters = keptLetters === undefined ? undefined : keptLetters + elsewhere;
   return stat("Kept letters", number(letters), link("#/dead-letters", "Dead letters"), Boolean(letters) && "warn");
 }
@@ -43,6 +43,34 @@ function pausedCard(paused = []) {
   return rows && card(["Needs attention", badge("bad", `${paused.length} paused`)], rows);
 }
 
+/** @param {number[]} counts */
+const sum = (counts) => counts.reduce((total, value) => total + value, 0);
+
+/** @param {number[]} counts By minute, up to the present one. */
+const recentRate = (counts) => sum(counts.slice(-recentMinutes - 1)) / (recentMinutes + (now() % 60000) / 60000);
+
+/**
+ * The events a minute of the buses and rules of the map, by ARN.
+ * @param {TenantMap} map
+ * @param {RetainedMap | undefined} retained
+ * @param {AbortSignal} signal
+ */
+async function readRates(map, retained, signal) {
+  /** @type {(bus?: string, RuleName?: string) => ReturnType<typeof metricsOf>} */
+  const classic = (bus, RuleName) =>
+    metricsOf("AWS/Events", { EventBusName: RuleName && bus === "default" ? undefined : bus, RuleName });
+  const logs = (retained?.buses ?? []).filter(({ log }) => log);
+  const arns = [...map.buses, ...map.rules, ...logs].map(({ arn }) => arn);
+  const series = [
+    ...map.buses.map(({ name }) => [classic(name)("ReceivedEvents")]),
+    ...map.rules.map(({ bus, name }) => [classic(bus, name)("TriggeredRules")]),
+    ...logs.map(({ arn }) => retainedBusActivity(describe(arn).name).rate.flatMap(([, , ...terms]) => terms)),
+  ];
+  const { values } =
+    series.length > 0 ? await readSeries(series, { seconds: 60, steps: recentMinutes + 1 }, signal) : { values: [] };
+  return new Map(arns.map((arn, index) => [arn, recentRate(values[index])]));
+}
+
 /**
  * The figures of the last minutes, from the same series as the charts.
  * @param {number[][]} counts By minute: the events, the deliveries and the failed attempts.
@@ -50,15 +78,15 @@ function pausedCard(paused = []) {
  * @param {Content} further
  */
 function flowStats(counts, waiting, further) {
-  const minutes = recentMinutes + (now() % 60000) / 60000;
-  /** @param {number[]} values */
-  const sum = (values) => values.reduce((total, value) => total + value, 0);
   const flows = ["Events in", "Delivered", "Failed attempts"].map((label, index) => {
-    const rate = sum(counts[index].slice(-recentMinutes - 1)) / minutes;
-    const value = [shortNumber(rate), h("small", "muted", " /min")];
+    const rate = recentRate(counts[index]);
+    const value = [
+      rate < 10000 ? number(rate < 100 ? rate : Math.round(rate)) : shortNumber(rate),
+      h("small", "muted", " /min"),
+    ];
     return stat(label, value, `${number(sum(counts[index]))} in the last hour`, index === 2 && rate > 0 && "bad");
   });
-  return h("div", "stats", flows, stat("Waiting", number(waiting), "For targets and subscribers"), further);
+  return h("div", "stats", flows, stat("Waiting", number(waiting), "To be delivered"), further);
 }
 
 /**
@@ -72,7 +100,7 @@ function waitingIn(map, retained) {
     ...map.buses.map((bus) => bus.waiting),
     ...own.map((one) => (one.lagEvents ?? 0) + (one.retrying ?? 0)),
   ];
-  return counts.reduce((sum, one) => sum + one, 0);
+  return sum(counts);
 }
 
 /** @param {View} view */
@@ -88,6 +116,7 @@ export async function overviewPage({ query, signal }) {
       if (!isDenied(error)) throw error;
       mayReadMetrics = false;
     });
+  let flowing = { time: 0, rates: new Map() };
   const lower = h("div", "part");
   async function load() {
     /** @type {[TenantMap, Health, RetainedMap | undefined, { values: number[][] } | void]} */
@@ -107,7 +136,10 @@ export async function overviewPage({ query, signal }) {
       : muted("Each shield shows the policy of its link");
     const further = [keptStat(map, health), !bus && map.usage && usageStat(map.usage, rates, map.time)];
     const title = ["Map", isFine && badge("good", "No target is failing")];
-    refill(lower, card(title, drawMap(map, health, rates, retained), hint));
+    // The map can have many rates, so they are read less often.
+    if (series && now() - flowing.time > 15000)
+      flowing = { time: now(), rates: await readRates(map, retained, signal) };
+    refill(lower, card(title, drawMap(map, health, flowing.rates, retained), hint));
     return [
       series
         ? flowStats(series.values, waitingIn(map, retained), further)

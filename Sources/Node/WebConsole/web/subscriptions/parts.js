@@ -51,6 +51,13 @@ export function partsOfInbox({ Name, Description = "" }) {
   return parts?.Name === Name && parts?.mark === Description ? parts : undefined;
 }
 
+/**
+ * A description for people. That of a part of a subscription is for programs.
+ * @param {string} [description]
+ */
+export const plainDescription = (description) =>
+  description?.startsWith("Created by busbar subscription for ") ? "Part of a subscription" : description;
+
 /** @param {RuleName} rule */
 export const regionOf = ({ EventBusName }) => EventBusName.split(":")[3];
 

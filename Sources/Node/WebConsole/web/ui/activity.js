@@ -25,7 +25,7 @@ const weekdays = new Intl.DateTimeFormat("en", { weekday: "short" });
 
 /** In seconds. Their halves are round too. */
 const lagTops = [
-  0.01, 0.02, 0.1, 0.2, 0.4, 1, 2, 4, 10, 20, 60, 240, 600, 1200, 2400, 3600, 14400, 28800, 43200, 86400,
+  0.01, 0.02, 0.1, 0.2, 0.4, 1, 2, 4, 10, 20, 60, 240, 600, 1200, 2400, 3600, 7200, 14400, 21600, 28800, 43200, 86400,
 ];
 
 /** @param {number} peak */
@@ -39,8 +39,8 @@ function lagText(milliseconds) {
 
 /** @type {[keyof Activity, string, string, Partial<import("./chart.js").Axes>][]} */
 const panels = [
-  ["rate", "Rate", "a minute", { isOpen: true }],
-  ["failures", "Failures", "a minute", { isOpen: true }],
+  ["rate", "Rate", "per minute", { isOpen: true }],
+  ["failures", "Failures", "per minute", { isOpen: true }],
   ["backlog", "Backlog", "", {}],
   ["lag", "Lag", "", { format: lagText, top: lagTop }],
 ];
