@@ -27,7 +27,7 @@ clock.prepare()
 C, DAY, END = "777788889999", 1_440, 15 * 60 + 40
 # In minutes of the run. The carrier fails in the morning and again at the end, and the invoices once have no consumer.
 OUTAGES, NO_CONSUMER = [range(1_020, 1_125), range(1_418, DAY + 1)], range(1_200, 1_290)
-chance, own_clock, webhook = random.Random(1), clock.Own(), Webhook()
+chance, own_clock, webhook, placed = random.Random(1), clock.Own(), Webhook(), []
 
 
 def prepare():
@@ -108,8 +108,12 @@ def live_through(minute, length):
     is_down = any(minute in outage for outage in OUTAGES)
     webhook.statuses = {"/carrier": 503 if is_down else 200, "/refunds": 422 if minute > 1_400 else 200}
     kinds = chance.choices(["Order placed", "Order paid", "Cart changed", "Order refunded"], [30, 28, 38, 4], k=count)
-    publish(shop, "orders", "shop", kinds + ["Order refunded"] * (minute in (1_410, 1_430)))
-    publish(billing, "payments", "billing", ["Payout sent"] * chance.randrange(1 + length // 4))
+    publish(shop, "orders", "shop", kinds + ["Order refunded"] * (minute in (1_410, 1_430, DAY)))
+    publish(billing, "payments", "billing", ["Payout sent"] * chance.randrange(1 + length // 4, 3 + length // 2))
+    placed.extend(kind for kind in kinds if kind == "Order placed")
+    end = time.monotonic() + 2
+    while len(webhook.events("/warehouse")) < len(placed) and time.monotonic() < end:
+        waiting(analytics)
     if minute not in NO_CONSUMER:
         consume(billing, "invoices")
     consume(shop, "payouts")
@@ -171,7 +175,9 @@ part("a day passes, by the quarter of an hour and at last by the minute")
 begin = (time.time() // 86_400 + 1) * 86_400 + END * 60 + time.timezone
 for minute in [*range(5, DAY - 70, 15), *range(DAY - 70, DAY + 1)]:
     advance(begin + minute * 60 + 1)
-    settle(is_down=True)
+    # The samples of the minute come before its traffic.
+    for _ in range(5):
+        waiting(shop)
     if minute == 1_400:
         command(analytics, "subscription", "pause", "forecast")
     live_through(minute, 15 if minute < DAY - 70 else 1)
@@ -197,7 +203,7 @@ for name, path in (("bus", "buses/orders"), ("webhook", "destinations/carrier"))
 look("retained-bus", page_of(log))
 browser.see(f"analytics ({C})")
 equal(plotted(), ["Rate", "Backlog", "Lag"])
-for path in ("health", "events", "history", "sources", "schedules", "buses", "buses/orders/rules/ship-orders", "archives", "destinations"):
+for path in ("health", "catalog", "events", "history", "sources", "schedules", "buses", "buses/orders/rules/ship-orders", "archives", "destinations"):
     look(path.replace("/", "-"), path)
 browser.sign_out()
 

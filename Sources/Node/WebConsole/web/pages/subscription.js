@@ -192,18 +192,20 @@ const hasOwnRow = ({ state, letters = [], waiting }) => state !== "broken" || le
 /** @param {Call[]} calls */
 const retry = (calls) =>
   Promise.all(calls.map(({ service, operation, input }) => call(service, operation, input))).then(
-    () => toast("What has failed is attempted again now"),
+    () => toast("Waiting events are attempted again. Dead letters need a redrive"),
     (error) => dialog("Retry now", failure(error)),
   );
 
 /**
- * @param {string} name The ARN of its rule or subscriber.
+ * @param {string} name Its name, or the ARN of its rule or subscriber.
  * @param {View} view
  */
 async function page(name, { signal, reload }) {
   /** @returns {Promise<Fields>} */
   async function read() {
-    const [found] = (await call("inspect", "ListSubscriptions", { name }, signal)).subscriptions;
+    /** @type {{ subscriptions: Fields[] }} */
+    const { subscriptions } = await call("inspect", "ListSubscriptions", { name }, signal);
+    const found = subscriptions.find(({ inbox }) => inbox?.endsWith(`/subscription-${name}`)) ?? subscriptions[0];
     if (!found) throw new Error(`You have no subscription ${describe(name).name}, or your policies hide it.`);
     return found;
   }

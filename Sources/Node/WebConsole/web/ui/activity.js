@@ -1,7 +1,7 @@
 // The rate, the failures, the backlog and the lag of a resource over an hour, a day or a week.
 import { isCount, metricsOf, readSeries } from "../api/metrics.js";
 import { now } from "../api/session.js";
-import { chart } from "./chart.js";
+import { chart, roundTop } from "./chart.js";
 import { fill, h } from "./dom.js";
 import { clock, duration, shortNumber } from "./format.js";
 import { live } from "./live.js";
@@ -23,6 +23,9 @@ let chosen = ranges.Hour;
 
 const weekdays = new Intl.DateTimeFormat("en", { weekday: "short" });
 
+/** @param {number} peak */
+const rateTop = (peak) => (peak > 0 && [0.1, 0.2, 0.4, 1].find((top) => top > peak)) || roundTop(peak);
+
 /** In seconds. Their halves are round too. */
 const lagTops = [
   0.01, 0.02, 0.1, 0.2, 0.4, 1, 2, 4, 10, 20, 60, 240, 600, 1200, 2400, 3600, 7200, 14400, 21600, 28800, 43200, 86400,
@@ -39,8 +42,8 @@ function lagText(milliseconds) {
 
 /** @type {[keyof Activity, string, string, Partial<import("./chart.js").Axes>][]} */
 const panels = [
-  ["rate", "Rate", "per minute", { isOpen: true }],
-  ["failures", "Failures", "per minute", { isOpen: true }],
+  ["rate", "Rate", "per minute", { isOpen: true, top: rateTop }],
+  ["failures", "Failures", "per minute", { isOpen: true, top: rateTop }],
   ["backlog", "Backlog", "", {}],
   ["lag", "Lag", "", { format: lagText, top: lagTop }],
 ];

@@ -115,6 +115,13 @@ const below = (...content) => h("small", "muted clamp", content);
 
 /** @param {HealthRecord} record */
 function route({ kind, rule, target, id, account }) {
+  // The rule behind a subscription has the name of its bus.
+  const [, subscription] = (!account && rule.match(/:rule\/subscription-([^/]+)\/subscription-\1$/)) || [];
+  if (subscription)
+    return [
+      resource(target),
+      h("small", "muted line", "Subscription ", link(href(["subscriptions", subscription]), subscription)),
+    ];
   const isSubscription = kind === "subscription" && !account && !describe(rule).url;
   const owner = isSubscription ? link(subscriptionUrl(rule), describe(rule).name) : resource(rule);
   const place = kind === "rule" && ruleOf(rule).bus !== "default" && ` on ${ruleOf(rule).bus}`;
