@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -167,3 +168,15 @@ admin.call("/config/reload", {})
 admin.call("/drain", {"drain": False})
 validated = admin.check_document(sys.argv[1], {"account": MANY[1], "id": A, "name": "quotas"})
 check({"/doctor", "/map", "/store", "/encryption", f"/iam/{MANY[1]}", f"/purges/{MANY[1]}"} <= validated, validated)
+
+part("a full disk takes revocations, suspensions and purges")
+node.kill()
+node.extra["store"] = node.configuration["store"] | {"minimumFreeMegabytes": min(shutil.disk_usage(folder).total >> 20, 1 << 20)}
+node.start()
+equal(harness.page("/readyz", node.admin_url)[0], 503)
+victims = {one["tenant"]["account"]: one for _, one in answers}
+for verb, account in zip(("deactivate", "delete"), MANY[1:], strict=False):
+    busbar("key", verb, victims[account]["accessKeyId"])
+    equal(refusal(service("sqs", victims[account], config=harness._once).list_queues), "UnrecognizedClientException")
+busbar("tenant", "suspend", MANY[3], "--reason", "overdue")
+check("is deleted" in busbar("tenant", "remove", MANY[3], "--yes", "--purge")[1])
