@@ -114,6 +114,9 @@ extension CellState {
     /// Whether a release after 0.5.0 has taken over the identities. Until then, those of a single node are in its file.
     package var hasAdoptedFiles: Bool { entries[FileVersions.key(.identities)] != nil }
 
+    /// Whether the identities include some of a file that a node of 0.5.0 or earlier has written.
+    package var hasAdoptedEntries: Bool { declarations(of: .identities).contains(where: \.isAdopted) }
+
     package func knows(_ source: FileSource, of member: String) -> Bool {
         FileVersions(source, in: self).members.contains(member)
     }

@@ -54,6 +54,15 @@ extension CellState {
                 if path.isAccessKey, isDeleted(ports.secret(key, after), of: path.account) { continue }
                 value = present.map { ports.changing(key, $0, from: change.before, to: after) } ?? after
             }
+            if value != nil, key.hasPrefix(Self.inactivePrefix) {
+                let ending: String = "/key/" + key.dropFirst(Self.inactivePrefix.count)
+                guard let place = entries.keys.filter({ $0.hasSuffix(ending) }).min() else { continue }
+                // The key may have left the configuration since.
+                if let own = entries[place], FileSource.identities.contains(place) {
+                    edits.append(StateEdit(key: place, value: ports.deactivating(place, own)))
+                    continue
+                }
+            }
             if FileSource.accounts.contains(key) { edits.append(declaration(of: key).edit) }
             edits.append(StateEdit(key: key, value: value))
         }

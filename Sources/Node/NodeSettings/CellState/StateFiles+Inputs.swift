@@ -58,8 +58,6 @@ extension StateFiles {
         return identities.isMissing && !state.knows(source, of: configuration.node) ? [:] : identities.entries
     }
 
-    private var isIdentityFileAdopted: Bool { identities.cellVersion != nil || first.isBesideStore }
-
     private func first(_ source: FileSource, _ file: [String: String], for state: CellState, standsAlone: Bool)
         -> FileInput.First
     {
@@ -72,8 +70,12 @@ extension StateFiles {
         if first.isUpgraded, identities.cellVersion != nil, identities.cellVersion == first.identityVersion {
             return .init(first.identities, isAdopted: true)
         }
-        if isIdentityFileAdopted || first.isUpgraded || !state.hasAdoptedFiles || state.hasSeen(file, as: source) {
-            return .init(file, isAdopted: isIdentityFileAdopted)
+        // After a restore, a file in the data directory can be from before the upgrade only if there was one.
+        let isAdopted: Bool =
+            identities.cellVersion != nil
+            || first.isBesideStore && (!standsAlone || !state.hasAdoptedFiles || state.hasAdoptedEntries)
+        if isAdopted || first.isUpgraded || !state.hasAdoptedFiles || state.hasSeen(file, as: source) {
+            return .init(file, isAdopted: isAdopted)
         }
         let declared: [String: String] = state.declared(by: source)
         return .init(standsAlone ? declared : file.filter { state.entries[$0.key] ?? declared[$0.key] != nil })
@@ -98,7 +100,7 @@ extension StateFiles {
         let own: [String: String] = identities.entries ?? [:]
         let input: FileInput? = FileInput(.identities, of: configuration.node, entries: own, intent: .note, for: state)
         {
-            .init(own, isAdopted: isIdentityFileAdopted)
+            .init(own, isAdopted: identities.cellVersion != nil || first.isBesideStore)
         }
         _ = state.take([input].compactMap { $0 }, by: "", at: .zero, ports)
     }

@@ -36,9 +36,7 @@ struct IdentityCell {
     struct Member {
         let name: String
         var file: [String: String] = [:]
-        /// The file at its last reload.
-        var reloaded: [String: String] = [:]
-        /// The keys of that file that the cell then had, with their secrets.
+        /// The keys that the file and the cell had at its last reload, with their secrets.
         var live: [String: String] = [:]
         /// The entries that its files have had at any reload.
         var declared: Set<String> = []

@@ -52,17 +52,18 @@ package struct IdentityRun {
         return "\(prefix)\(counter)"
     }
 
-    /// A certificate covers no account of the other cell.
+    /// A certificate covers no account of the other cell, and a key has one place.
     private func ports(of cell: Int) -> IdentityPorts {
         let foreign: Set<String> = Set(cells[1 - cell].identities.keys.map(IdentityEntry.account(of:)))
         var ports: IdentityPorts = IdentityPorts(secret: IdentityEntry.secret)
         ports.hasData = { $0.utf8.last.map { $0.isMultiple(of: 2) } == true }
-        ports.errors = { edits, _ in
-            let refused: [StateEdit] = edits.filter {
-                $0.value != nil && IdentityEntry.isIdentity($0.key)
-                    && foreign.contains(IdentityEntry.account(of: $0.key))
+        ports.errors = { edits, state in
+            let refused: [StateEdit] = edits.filter { edit in
+                guard edit.value != nil, IdentityEntry.isIdentity(edit.key) else { return false }
+                let twin: String = (FileSource.accounts.contains(edit.key) ? "identity" : "declared") + edit.key.drop { $0 != "/" }
+                return foreign.contains(IdentityEntry.account(of: edit.key)) || IdentityEntry.isKey(edit.key) && state.entries[twin] != nil
             }
-            return Dictionary(refused.map { ($0.key, "not covered") }) { $1 }
+            return Dictionary(refused.map { ($0.key, "not allowed") }) { $1 }
         }
         return ports
     }
@@ -150,6 +151,7 @@ extension IdentityRun {
         var member: IdentityCell.Member = cells[cell].members[index]
         let after: [String: String] = source.entries(in: cells[cell].state.entries)
         let file: [String: String] = source.entries(in: member.file)
+        let known: Set<String> = member.declared
         member.declared.formUnion(file.keys)
         defer { cells[cell].members[index] = member }
         guard intent > .note else {
@@ -172,11 +174,10 @@ extension IdentityRun {
             figures["removed keys", default: 0] += 1
         }
         for (key, value) in file.sorted(by: <)
-        where member.reloaded[key] == nil && after[key] == nil && refusals[key] == nil {
+        where !known.contains(key) && after[key] == nil && refusals[key] == nil {
             let isNew: Bool = IdentityEntry.isKey(key) && !ledger.seen.contains(IdentityEntry.secret(key, value))
             if isNew { violations.append("the new \(key) is neither applied nor refused") }
         }
-        member.reloaded = member.reloaded.filter { !source.contains($0.key) }.merging(file) { $1 }
         member.live = member.live.filter { !source.contains($0.key) }
         for (key, value) in file where IdentityEntry.isKey(key) && after[key] == value && refusals[key] == nil {
             member.live[key] = IdentityEntry.secret(key, value)
@@ -198,7 +199,6 @@ extension IdentityRun {
         for index in cells[cell].members.indices {
             let inputs: [FileInput] = cells[cell].inputs(of: index, [.identities: .apply, .accounts: .note])
             _ = cells[cell].state.take(inputs, by: "a file", at: .zero, ports)
-            cells[cell].members[index].reloaded = cells[cell].members[index].file
             cells[cell].members[index].declared.formUnion(cells[cell].members[index].file.keys)
             cells[cell].members[index].live = [:]
         }
@@ -256,16 +256,19 @@ extension IdentityRun {
         guard let account = generator.pick(cells[cell].identities.keys.sorted()).map(IdentityEntry.account(of:)) else {
             return
         }
-        var entries: [String: String] = cells[cell].identities.filter { IdentityEntry.account(of: $0.key) == account }
-        for key in entries.keys where IdentityEntry.isKey(key) {
-            entries[IdentityEntry.mark(of: key)] = cells[cell].state.entries[IdentityEntry.mark(of: key)]
+        let entries: [String: String] = cells[cell].identities.filter { IdentityEntry.account(of: $0.key) == account }
+        let secrets: [String: Bool] = cells[cell].secrets
+        var arriving: [String: String] = [:]
+        // In the other cell, a command has made all of it.
+        for (key, value) in entries.sorted(by: <) {
+            let place: String = "identity" + key.drop { $0 != "/" }
+            let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.secret(key, value) : nil
+            arriving[place] = secret.map { IdentityEntry.key(at: place, secret: $0, isActive: secrets[$0] == true) } ?? value
         }
-        var arriving: [String: String] = entries
         for secret in cells[cell].state.deletedSecrets[account] ?? [] {
             arriving[CellState.tombstone(secret, of: account).key] = CellState.tombstone(secret, of: account).value
         }
         let ports: IdentityPorts = IdentityPorts(secret: IdentityEntry.secret)
-        let secrets: [String: Bool] = cells[cell].secrets
         run(IdentityCommand(from: [:], to: arriving, by: "a move"), in: 1 - cell, ports: ports)
         run(IdentityCommand(from: entries, to: [:], departed: [account], by: "a move"), in: cell, ports: ports)
         let now: [String: Bool] = cells[0].secrets.merging(cells[1].secrets) { $1 }
