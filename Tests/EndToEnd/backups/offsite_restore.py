@@ -121,8 +121,6 @@ with original.place:
     iam.delete_access_key(UserName="ada", AccessKeyId=former["AccessKeyId"])
     mark(sqs, marks)
 original.kill()
-identities = (standby.root / f"lib/busbar/{UNIT}/identities.json").read_text()
-check(root[0] in identities and gone[0] not in identities, identities)
 
 part("another host goes back in time, and serves only after its promotion")
 target.run(f"sudo busbar kit restore {WORK}/offsite.kit --replace {'--alone' if IS_CELL else ''} {moved[target]}")

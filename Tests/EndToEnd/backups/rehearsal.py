@@ -80,6 +80,9 @@ CONFIG.write_text(CONFIG.read_text() + "".join(f"{name}: {json.dumps(value)}\n" 
 node = serve()
 added = busbar("tenant", "add", A, "--config", CONFIG)
 key = dict(re.findall(r"(aws_access_key_id|aws_secret_access_key) *= *(\S+)", added))
+# The certificate with which a recovered node begins covers no account.
+CONFIG.write_text(CONFIG.read_text() + f"accounts: {json.dumps([{'id': A, 'quotas': {'queues': 9}}])}\n")
+busbar("config", "reload", "--config", CONFIG)
 if not HAS_COPIES:
     if harness.LONG:
         busbar("rotate", "root-key", "--config", CONFIG, "--yes")

@@ -82,11 +82,8 @@ check("so that backup ends here" in busbar("cell", "go-alone", status=64))
 survivor.extra["offsite"] = section
 busbar("cell", "go-alone")
 serve()
-identities = survivor.extra["identities"]
-files = ["--identities", identities["file"]]
-later = KEY.findall(run("key", "create", "--principal", ACCOUNT, *files, "--sealing-key-file", identities["sealingKeyFile"]))
-run("key", "delete", deleted[0], *files)
-survivor.run("config", "reload")
+later = KEY.findall(busbar("key", "create", "--principal", ACCOUNT))
+busbar("key", "delete", deleted[0])
 fails("UnrecognizedClientException", "", sqs(deleted).list_queues)
 survivor.run("backup", LATE)
 await_checkpoint()

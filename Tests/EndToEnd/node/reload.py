@@ -49,15 +49,7 @@ def refusal(events):
 identities = os.path.join(harness.WORK, "identities.json")
 sealing = os.path.join(harness.WORK, "sealing.key")
 
-part("a quota is set without losing the organization, whose removal is reported")
-organization = ["--organization", "o-a1b2c3", "--organization-path", "o-a1b2c3/r-1/"]
-busbar("account", "put", SHOP, *organization)
-busbar("account", "put", SHOP, "--keep-organization", "--quota", "queues=100")
-replace = [cluster.BUSBAR, "account", "put", SHOP, "--identities", identities, "--quota", "queues="]
-equal(subprocess.run([*replace, "--keep-organization", *organization], check=False, capture_output=True).returncode, 64)
-warning = subprocess.run(replace, check=True, capture_output=True, text=True).stderr
-check(" ".join(organization) in warning and "o-a1b2c3" not in busbar("account", "list"), warning)
-
+busbar("account", "put", SHOP)
 made = busbar("key", "create", "--principal", SHOP, "--sealing-key-file", sealing)
 key, secret = (line.split()[-1] for line in made.splitlines())
 

@@ -108,6 +108,23 @@ import Testing
         #expect(try TextFile.read(file) == GroupSettings(cells: ["hub", "hub-b"], port: 8_000).line + former + "\n")
     }
 
+    @Test func aFileFromBeforeTheGrowthKeepsTheCellsOfTheLastStart() throws {
+        try install(cells: 1)
+        let before = try TextFile.read(file)
+        let machine = try GroupMachine(name: "hub", file: file, data: folder)
+        func node() throws -> NodeConfiguration {
+            try ConfigurationFile.read(TextFile.read(file), file: file, environment: [:]).configuration
+        }
+        _ = try machine.list(["hub", "hub-b", "hub-c"])
+        try KnownGroup.record(node())
+        let grown = try node().group
+        try DurableFile.write(before, to: file)
+        #expect(try node().group == grown && node().listeners[0].isShared)
+        #expect(try CellGroup.around(file)?.names == ["hub", "hub-b", "hub-c"])
+        _ = try machine.list(["hub", "hub-b"])
+        #expect(try node().group?.cells == ["hub", "hub-b"], "a command can remove a cell")
+    }
+
     @Test func aGroupIsFoundInAFileWithWindowsLineEnds() throws {
         try install(cells: 1)
         try DurableFile.write("cell: hub\r\ngroup: {cells: [hub, hub-b], port: 7403}\r\n", to: file)

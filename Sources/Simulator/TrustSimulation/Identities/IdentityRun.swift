@@ -60,8 +60,10 @@ package struct IdentityRun {
         ports.errors = { edits, state in
             let refused: [StateEdit] = edits.filter { edit in
                 guard edit.value != nil, IdentityEntry.isIdentity(edit.key) else { return false }
-                let twin: String = (FileSource.accounts.contains(edit.key) ? "identity" : "declared") + edit.key.drop { $0 != "/" }
-                return foreign.contains(IdentityEntry.account(of: edit.key)) || IdentityEntry.isKey(edit.key) && state.entries[twin] != nil
+                let twin: String =
+                    (FileSource.accounts.contains(edit.key) ? "identity" : "declared") + edit.key.drop { $0 != "/" }
+                return foreign.contains(IdentityEntry.account(of: edit.key))
+                    || IdentityEntry.isKey(edit.key) && state.entries[twin] != nil
             }
             return Dictionary(refused.map { ($0.key, "not allowed") }) { $1 }
         }
@@ -263,7 +265,8 @@ extension IdentityRun {
         for (key, value) in entries.sorted(by: <) {
             let place: String = "identity" + key.drop { $0 != "/" }
             let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.secret(key, value) : nil
-            arriving[place] = secret.map { IdentityEntry.key(at: place, secret: $0, isActive: secrets[$0] == true) } ?? value
+            arriving[place] =
+                secret.map { IdentityEntry.key(at: place, secret: $0, isActive: secrets[$0] == true) } ?? value
         }
         for secret in cells[cell].state.deletedSecrets[account] ?? [] {
             arriving[CellState.tombstone(secret, of: account).key] = CellState.tombstone(secret, of: account).value
