@@ -163,6 +163,8 @@ final class SubscriptionView {
     private func finish(lag: Int?) -> JSONObject {
         for record in records {
             guard let state = record["state"]?.string else { continue }
+            // A pause ends the failures of the receiver, but its record learns that only at its next review.
+            if state == "failing", output["isPaused"] == true, record["kind"] != "subscription" { continue }
             findings.append((state, state == "failing" ? record["failure"]?.object?["message"]?.string : nil))
         }
         if output["brokenFields"] != nil { findings.append(("broken", nil)) }

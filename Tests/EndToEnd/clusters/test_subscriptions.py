@@ -84,5 +84,5 @@ def test_chromium_shows_the_subscribers_of_a_bus():
     owner.sign_in(browser)
     browser.go("buses/central")
     browser.see("Withdrawn")
-    browser.see(TARGET["Arn"])
+    browser.see(f"To {TARGET['Arn'].rpartition('/')[2]}")
     browser.close()

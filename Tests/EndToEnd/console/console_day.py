@@ -220,7 +220,7 @@ check("Failing" in text and "422" in text and "refunds: failing" in shown and "4
 browser.click("Pause")
 browser.click("Pause")
 browser.see("It is paused")
-check("refunds: paused" in command(billing, "subscription", "show", "refunds"))
+until("the command says so too", lambda: "refunds: paused" in command(billing, "subscription", "show", "refunds"), 90)
 look("queue", "queues/invoices")
 equal(plotted(), ["Rate", "Backlog", "Lag"])
 for path in ("queues", "dead-letters", "dead-letters/kept:bus%2Fsubscription-refunds", "buses/subscription-refunds"):

@@ -43,6 +43,8 @@ import Testing
         scene.must("events:UntagResource", "\(inner),'TagKeys':['busbar:paused']")
         scene.must("inspect:RetryRule", "'bus':'inbox','rule':'all'")
         seen.append(try summary(scene))
+        scene.must("events:TagResource", "\(inner),'Tags':[{'Key':'busbar:paused','Value':'true'}]")
+        #expect(try view(scene)["verdict"] == "paused")
 
         scene.must("events:RemovePermission", "'EventBusName':'central','RemoveAllPermissions':true", by: scene.owner)
         seen.append(try summary(scene))
