@@ -34,7 +34,9 @@ import Testing
     private static func ann(_ account: String) -> String { "arn:aws:iam::\(account):user/ann" }
 
     @discardableResult
-    private mutating func apply<Input: IdentityInput>(_: Input.Type, _ fields: String) throws -> IdentityOutcome {
+    private mutating func apply<Input: AdminAPI.IdentityInput>(_: Input.Type, _ fields: String) throws
+        -> IdentityOutcome
+    {
         try book.apply(Input(.admin("POST", "/", "{\(fields)}"), rest: "").change()) { _ in true }
     }
 
