@@ -1,5 +1,6 @@
 import ArgumentParser
 import CellMember
+import EventModel
 import NodeSettings
 import Replication
 
@@ -19,13 +20,22 @@ struct ConfigCommand: AsyncParsableCommand {
         @Argument(help: "The YAML file.")
         var file: String
 
+        @Flag(help: "Print the warnings and the errors as a JSON object.")
+        var json: Bool = false
+
         func run() async throws {
             let (configuration, problems) = try ConfigurationFile.check(file)
-            for warning in configuration.allWarnings(with: PolicyCommand.vocabulary()) { print("warning: \(warning)") }
-            if let warning = configuration.adminWarning { print("warning: \(warning)") }
+            var warnings: [String] = configuration.allWarnings(with: PolicyCommand.vocabulary()).map { "\($0)" }
+            if let warning = configuration.adminWarning { warnings.append("\(warning)") }
             if configuration.encryption == nil, !configuration.allowsUnencryptedStore {
-                print("warning: the node starts only with an existing store, because \(EncryptionSettings.requirement)")
+                warnings.append(
+                    "the node starts only with an existing store, because \(EncryptionSettings.requirement)"
+                )
             }
+            let result: JSONObject = [
+                "warnings": .array(warnings.map(JSONValue.string)), "errors": .array(problems.map { .string("\($0)") }),
+            ]
+            CommandOutput.show(result, as: warnings.map { "warning: \($0)" }, isJSON: json)
             guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
             let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""
             let members: String? = try configuration.cellMembers.map { listed in
@@ -34,6 +44,7 @@ struct ConfigCommand: AsyncParsableCommand {
                     ? try KnownMembers.applied(to: listed, in: configuration.dataDirectory) : listed
                 return ", one of \(known.members.count) nodes of cell \(configuration.cell)"
             }
+            guard !json else { return }
             print(
                 "\(file) is good: \(configuration.accounts.count) accounts, "
                     + "\(configuration.listeners.count) listeners\(peers)\(members ?? "")."

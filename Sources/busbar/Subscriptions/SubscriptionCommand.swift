@@ -22,8 +22,6 @@ struct SubscriptionCommand: ParsableCommand {
         ]
     )
 
-    typealias Options = ClientOptions
-
     struct Subscribers: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "List who subscribes to one of your buses, and how far behind each is."

@@ -60,7 +60,9 @@ def by_busbar():
     harness.equal(result.returncode, 1, result.stderr)
     if not hook.requests:
         return None
-    request = hook.requests.pop()
+    # The command has asked for its account first.
+    request = hook.requests[-1]
+    hook.requests.clear()
     scope = re.search(r"Credential=(\w+)/\d+/([^/]+)", request["headers"]["authorization"])
     return *scope.groups(), request["headers"].get("x-amz-security-token"), URL + request["path"].rstrip("/")
 

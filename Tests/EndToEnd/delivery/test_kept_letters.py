@@ -89,7 +89,8 @@ def test_a_typo_loses_nothing(node):
     assert "is not authorized" in dlq(node, "redrive", KEPT, "--to", bus_arn(B, "typo"), status=1)
     assert "3 letters sent" in dlq(node, "redrive", KEPT, "--to", queue_arn(A, "orders"))
     assert arrived(tenant) == events
-    assert dlq(node, "redrive", KEPT) == dlq(tenant, "peek", KEPT) == "There are no such letters.\n"
+    assert dlq(node, "redrive", KEPT) == "There are no such letters.\nView: operator, all accounts.\n"
+    assert dlq(tenant, "peek", KEPT) == f"There are no such letters.\nView: account {A} in {harness.REGION}.\n"
     assert "opted out" in dlq(tenant, "keep", "off")
 
 

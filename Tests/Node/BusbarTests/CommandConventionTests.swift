@@ -49,16 +49,14 @@ private struct Described {
 @Suite struct CommandConventionTests {
     /// The commands without `--json`. They change something and say that they have, or run for a long time.
     private static let actions = """
-        serve, init, join, drain, function run, simulate, bench uplinks, config set, config unset, cell add, cell remove, \
-        cell hand-over, cell may-restart, cell restart, cell go-alone, cell revoke-token, cell revoke, cell gateway, \
+        serve, init, join, drain, function run, simulate, bench uplinks, cell add, cell remove, cell hand-over, \
+        cell may-restart, cell restart, cell go-alone, cell revoke-token, cell revoke, cell gateway, \
         cell set-address, cell retire, cell force-purge, cluster leave, cluster keys rotate, cluster grow, \
-        cluster update-pods, edge revoke, fleet apply, fleet resume, fleet rollback, fleet remove, tenant remove, \
-        tenant suspend, tenant resume, tenant grant, account put, account remove, account move, principal put, \
-        principal remove, key activate, key deactivate, key delete, iam key, guardrail remove, guardrail place, \
-        network put, network remove, rotate admin-token, rotate root-key, rotate node-ca, rotate edge-ca, \
-        rotate root-ca, rotate cancel, encryption enable, encryption rotate, backup enable, backup disable, kit write, \
-        kit replace, kit rehearsed, kit restore, recover, restore, promote, export, store repair, \
-        config check, account list, principal list, principal show, key create, key list, key token, iam list
+        cluster update-pods, edge revoke, fleet apply, fleet resume, fleet rollback, fleet remove, guardrail remove, \
+        guardrail place, network put, network remove, rotate admin-token, rotate root-key, rotate node-ca, \
+        rotate edge-ca, rotate root-ca, rotate cancel, encryption enable, encryption rotate, backup enable, \
+        backup disable, kit write, kit replace, kit rehearsed, kit restore, recover, restore, promote, export, \
+        store repair
         """.components(separatedBy: ", ")
     /// Their output is a file for another program.
     private static let files = ["env", "metrics", "edge crl"]
