@@ -79,4 +79,4 @@ def test_chromium_signs_in_through_a_provider_at_a_gateway(workspace):
 @pytest.mark.long
 @pytest.mark.deadline(1_200)
 def test_chromium_finds_a_bus_builds_a_filter_and_hears_of_a_renamed_field(workspace):
-    workspace.script("console_catalog.py")
+    workspace.script("console_catalog.py", nodes=ANY_ACCOUNT)
