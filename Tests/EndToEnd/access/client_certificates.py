@@ -76,8 +76,9 @@ node._write_configuration()
 check("/user/shop: removed" in node.run("config", "reload"))
 equal(node.send("shop")[0], 401)
 node.names = Node.names
-node._write_configuration()
-node.run("config", "reload")
+status, text = node.ask_to_reload()
+check(status == 1 and "an earlier version" in text, text)
+node.run("config", "reload", "--yes")
 equal(node.send("shop")[0], 200)
 
 part("a revoked certificate is refused in the handshake")

@@ -248,9 +248,12 @@ equal(iam.get_user_policy(UserName="carl", PolicyName="configuration-1")["Policy
 fails("EntityAlreadyExists", "configuration", iam.create_user, UserName="CARL")
 for call in (iam.delete_user, iam.create_access_key):
     fails("UnmodifiableEntity", "configuration", call, UserName="carl")
-reload([b])
+node.extra["accounts"] = [b]
+status, text = node.ask_to_reload()
+check(status == 1 and "has resources or events" in text, text)
+node.run("config", "reload", "--yes")
 unknown(almighty)
-reload([a, b])
+reload([a | {"keys": []}, b])
 
 part("keys survive a crash and a first sealing key, and no file has their secrets")
 node.kill()
@@ -260,7 +263,7 @@ for file in pathlib.Path(node.directory).rglob("*"):
 (tools.WORK / "sealing.key").write_text("ab" * 32)
 node.extra["endpoints"] = {"sealingKeyFile": str(tools.WORK / "sealing.key")}
 url = f"http://127.0.0.1:{node.start().ports['api']}"
-equal(node.client("iam", A).get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"]["ServiceName"], "events")
+equal(client("iam", almighty).get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"]["ServiceName"], "events")
 client("events", key).list_rules()
 equal(node.get(f"/iam/{A}")["placeholderRoles"], [arn("role/later")])
 

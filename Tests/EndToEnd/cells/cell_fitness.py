@@ -136,7 +136,7 @@ leader.start()
 events = leader.service("events")
 cluster.route(events, ACCOUNT, "default", "r", f"arn:aws:lambda:{harness.REGION}:{ACCOUNT}:function:f")
 event = events.put_events(Entries=[{"Source": "shop", "DetailType": "t", "Detail": "{}"}])["Entries"][0]["EventId"]
-for accounts, reason in ((["444455556666"], "does not serve account"), ([ACCOUNT], '"outcome": "waiting"')):
+for accounts, reason in ((["444455556666"], "does not serve account"), ([ACCOUNT, "444455556666"], '"outcome": "waiting"')):
     leader.stop()
     leader.accounts = accounts
     cluster.renew([leader])

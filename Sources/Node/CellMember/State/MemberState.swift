@@ -128,7 +128,8 @@ final class MemberState {
         submitted = []
         if due != .idle {
             if isInitialized { inputs = files.inputs(intents, for: state) }
-            submitted = Array(waitingCommands().filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
+            let waiting: [IdentityCommand] = waitingCommands().filter { leaderTakesInputs || !$0.needsUpgrade }
+            submitted = Array(waiting.filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
             submission.edits = files.edits.filter { $0.key == EntryKind.ringKey }
         }
         if due == .start {

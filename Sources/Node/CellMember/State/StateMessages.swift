@@ -48,3 +48,8 @@ enum StateFailure: Error, CustomStringConvertible {
         }
     }
 }
+
+extension IdentityCommand {
+    /// Whether it deactivates a key of the configuration, which a member of 0.5.0 would still accept.
+    var needsUpgrade: Bool { changes.contains { $0.after != nil && $0.key.hasPrefix(CellState.inactivePrefix) } }
+}
