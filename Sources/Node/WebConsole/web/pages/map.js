@@ -27,7 +27,8 @@ const maximumSenders = 5;
  * @param {number | undefined} rate
  * @param {string} noun
  */
-const perMinute = (rate, noun) => rate !== undefined && `${number(rate)} ${noun}/min`;
+const perMinute = (rate, noun) =>
+  rate !== undefined && `${rate > 0 && rate < 10 ? rate.toFixed(1) : number(Math.round(rate))} ${noun}/min`;
 
 /**
  * @param {{ name: string, label?: Content, icon: import("../ui/icons.js").IconName, url?: string }} place

@@ -1,6 +1,7 @@
 // The catalog: the buses that the account may subscribe to, and what each offers.
 import { describeOffer, listOffers, presenceText, publishedFields, typeName, typePattern } from "../api/offers.js";
 import { tenant } from "../api/session.js";
+import { plainDescription } from "../subscriptions/parts.js";
 import { account } from "../ui/accounts.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
@@ -38,8 +39,8 @@ export async function offersPage(view) {
       { title: "Bus", cell: ({ bus, name }) => link(href(["catalog", bus]), name) },
       { title: "Kind", cell: kindBadge },
       { title: "Owner", cell: ({ owner }) => (owner === tenant().account ? "You" : account(owner)) },
-      { title: "Region", cell: ({ region }) => region },
-      { title: "Description", cell: ({ description }) => muted(description) },
+      { title: "Region", cell: ({ region }) => h("span", { title: region }, region) },
+      { title: "Description", cell: ({ description }) => muted(plainDescription(description)) },
     ]);
     const none = empty("No buses", "A bus appears here once its owner allows your account to subscribe.");
     const more = isPartial && h("footer", "muted", "There are more buses than these. Search for them.");
