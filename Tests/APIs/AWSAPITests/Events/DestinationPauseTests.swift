@@ -80,12 +80,14 @@ import Testing
         scene.call("Pause")
         let route = "'Source':'\(base.arn("sqs", "K"))','Target':'\(scene.arn)'"
         base.root("pipes:CreatePipe", "'Name':'x','RoleArn':'\(base.role)',\(route)")
+        base.root("sqs:SendMessage", "'QueueUrl':'K','MessageBody':'{}'")
         base.root("events:PutEvents", "'Entries':[{\(DenyScene.event)}]")
         scene.wait(400)
-        #expect(scene.health == ["paused", "paused"] && Array(base.parts.health.pausedDeliveries.values) == [1])
+        #expect(scene.health == ["paused", "paused"])
+        #expect(Array(base.parts.health.pausedDeliveries.values) == [1])
         scene.call("Resume")
         scene.wait(70)
-        #expect(scene.health == [] && scene.sent == 1 && base.receive("source").isEmpty)
+        #expect(scene.health == [] && scene.sent == 2 && base.receive("source").isEmpty)
     }
 
     @Test func aFailureOutlastsAPauseUntilASuccess() {
