@@ -13,7 +13,8 @@ extension ConfigCommand {
             abstract: "Reload a running node's files, and print the result.",
             discussion: """
                 Like SIGHUP, it applies valid changes and reports invalid ones. The exit status is 1 when something \
-                was refused. If tenants would lose service or data, or a file is an earlier version, it says so and asks first.
+                was refused. If tenants would lose service or data, it says so and asks first. An earlier version \
+                of a file applies only with --yes.
 
                 Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
                 revocation lists and delivery settings act on the cell; all other settings act on their node. In a cell \
@@ -57,7 +58,8 @@ extension ConfigCommand {
 
         private func reload(_ client: AdminClient, after review: SettingsReview) throws {
             var request = try ReloadInput(json: [:])
-            request.confirmed = review.confirmation(for: client)
+            // No plan has what a file may do only with consent, such as going back to an earlier version.
+            request.confirmed = yes ? true : review.confirmation(for: client)
             if overwrite {
                 request.overwriteFrom = .string(try client.call(\.cell).node)
             }
