@@ -6,7 +6,7 @@ import EventsAPI
 import Router
 import SansIO
 
-/// `PreviewReplay` counts which rules and targets of an archive's bus would get how many events.
+/// `TestReplay` counts which rules and targets of an archive's bus would get how many events.
 ///
 /// The first call begins a dry run, and returns its name as `preview`. Calls with that name return its progress.
 struct ReplayPreview {
@@ -16,7 +16,7 @@ struct ReplayPreview {
 
     var operation: DeclaredOperation {
         let fields: [String] = ["archive", "from", "before", "rules", "preview", "cancel"]
-        return service.operation("PreviewReplay", on: service.archive, fields: fields, asking: [.listTargets])
+        return service.operation("TestReplay", on: service.archive, fields: fields, asking: [.listTargets])
             .requiring("events:StartReplay", on: "archive") { $0.resource }
             .requiring("events:StartReplay", on: "event-bus", service.bus(of:))
             .requiring("events:ListRules", on: "event-bus", service.bus(of:))

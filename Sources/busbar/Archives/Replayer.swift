@@ -22,7 +22,7 @@ struct OperatorReplayer: Replayer {
     }
 }
 
-/// Uses StartReplay, and `PreviewReplay` for a dry run.
+/// Uses StartReplay, and `TestReplay` for a dry run.
 struct TenantReplayer: Replayer {
     private var inspection: SignedCalls
     private var events: SignedCalls
@@ -53,7 +53,7 @@ struct TenantReplayer: Replayer {
                 "before": .integer(input.before / 1_000),
                 "rules": .array(rules.map(JSONValue.string)),
             ]
-            let begun: JSONObject = try inspection.call("PreviewReplay", period)
+            let begun: JSONObject = try inspection.call("TestReplay", period)
             preview = ["archive": .string(name), "preview": begun["preview"] ?? .null]
             return try ReplayView(json: begun)
         }
@@ -62,7 +62,7 @@ struct TenantReplayer: Replayer {
     }
 
     mutating func status(of view: ReplayView) throws -> ReplayView {
-        if let preview { return try ReplayView(json: inspection.call("PreviewReplay", preview)) }
+        if let preview { return try ReplayView(json: inspection.call("TestReplay", preview)) }
         return try describe(view.name)
     }
 

@@ -21,10 +21,10 @@ import Testing
     }
 
     private func rows(_ fields: String = "") throws -> [String] {
-        let begun = try scene.call("inspect:PreviewReplay", period + fields, asRoot: false).get()
+        let begun = try scene.call("inspect:TestReplay", period + fields, asRoot: false).get()
         scene.api.shard.advance(by: .seconds(5))
         let asked = "'archive':'a','preview':'\(begun?["preview"]?.string ?? "")'"
-        let view = try #require(try scene.call("inspect:PreviewReplay", asked, asRoot: false).get())
+        let view = try #require(try scene.call("inspect:TestReplay", asked, asRoot: false).get())
         #expect(view["state"] == "COMPLETED" && view["events"] == 3)
         return (view["matches"]?.array ?? []).compactMap(\.object).map { row in
             let name = row["target"]?.string?.split(separator: ":").last.map(String.init) ?? row["rule"]?.string
@@ -38,8 +38,8 @@ import Testing
     }
 
     @Test func rulesCanBeChosen() throws {
-        #expect(scene.error("inspect:PreviewReplay", "\(period),'rules':['typo']").contains("typo does not exist"))
-        #expect(scene.error("inspect:PreviewReplay", "'archive':'a','preview':'x'").contains("has ended"))
+        #expect(scene.error("inspect:TestReplay", "\(period),'rules':['typo']").contains("typo does not exist"))
+        #expect(scene.error("inspect:TestReplay", "'archive':'a','preview':'x'").contains("has ended"))
         #expect(try rows(",'rules':['r']") == ["r 2", "K 2"])
     }
 

@@ -261,9 +261,9 @@ struct DenyTable {
         for action in ["events:StartReplay", "busbar:SampleArchive"] {
             add("SearchArchive", archive, "'archive':'@'", action: action)
         }
-        add("PreviewReplay", archive, "'archive':'@','from':1,'before':2000", action: "events:StartReplay")
+        add("TestReplay", archive, "'archive':'@','from':1,'before':2000", action: "events:StartReplay")
         for action in ["events:StartReplay", "events:ListRules"] {
-            add("PreviewReplay", bus, "'archive':'a','from':1,'before':2000", action: action)
+            add("TestReplay", bus, "'archive':'a','from':1,'before':2000", action: action)
         }
         // Each needs its own action, and some an action of the ordinary API too.
         let table: [(String, Resource, String, String?)] = [
@@ -287,7 +287,7 @@ struct DenyTable {
             ),
             ("GetScheduleTimes", schedule, "'schedule':'s'", "scheduler:GetSchedule"),
             ("SampleArchive SearchArchive", archive, "'archive':'@'", "events:DescribeArchive"),
-            ("PreviewReplay", archive, "'archive':'@','from':1,'before':2000", nil),
+            ("TestReplay", archive, "'archive':'@','from':1,'before':2000", nil),
             ("GetDeadLetterCauses TestRedrive", queue, "'queue':'@'", "sqs:GetQueueAttributes"),
             ("PeekMessages PeekDeadLetters ExportDeadLetters", queue, "'queue':'@'", "sqs:ReceiveMessage"),
             ("RedriveDeadLetters PurgeDeadLetters SendDeadLetters", queue, "'queue':'@'", "sqs:DeleteMessage"),

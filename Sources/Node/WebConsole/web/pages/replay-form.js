@@ -21,13 +21,13 @@ const maximumPages = 20;
  * @param {(percent: number) => void} show
  */
 async function preview(period, isWanted, show) {
-  let view = await call("inspect", "PreviewReplay", period);
+  let view = await call("inspect", "TestReplay", period);
   const asked = { archive: period.archive, preview: view.preview };
   while (!view.isOver) {
-    if (!isWanted()) return call("inspect", "PreviewReplay", { ...asked, cancel: true });
+    if (!isWanted()) return call("inspect", "TestReplay", { ...asked, cancel: true });
     show(view.percent);
     await new Promise((resolve) => setTimeout(resolve, 250));
-    view = await call("inspect", "PreviewReplay", asked);
+    view = await call("inspect", "TestReplay", asked);
   }
   if (view.state !== "COMPLETED") throw new Error(view.reason ?? "The count has ended early.");
   return view;
