@@ -147,7 +147,7 @@ import Testing
             try $0.take(Array(copy.replacing(key.id, with: "AKIAOTHER").utf8), of: account("333344445555"))
         }
         try files.edit { try $0.take(Array(text.utf8), of: account()) }
-        #expect(try ConfigurationFile.load(path("main.yaml")).accounts.count == 2)
+        #expect(try files.tenants().count == 2)
     }
 
     @Test func theOnlyAccountStays() throws {
