@@ -175,9 +175,9 @@ shop_key = dict(zip(("accessKeyId", "secretAccessKey"), re.findall(r"AWS_\w+=(\S
 is_over = threading.Event()
 tenant = Side(B, EDGE, key, third.place, installed_group.URL)
 shop = Side(EDGE, B, shop_key, edge.place, "http://127.0.0.1:8080")
+keys = make_keys()
 tenant.begin()
 shop.begin()
-keys = make_keys()
 with third.place:
     watcher = threading.Thread(target=keys.watch, daemon=True)
     watcher.start()
