@@ -75,9 +75,11 @@ class Side:
     def _receive(self):
         while True:
             try:
-                for message in self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10, WaitTimeSeconds=1).get("Messages", []):
-                    self.received.add(json.loads(message["Body"])["detail"]["number"])
-                    self.sqs.delete_message(QueueUrl=self.queue, ReceiptHandle=message["ReceiptHandle"])
+                messages = self.sqs.receive_message(QueueUrl=self.queue, MaxNumberOfMessages=10, WaitTimeSeconds=1).get("Messages", [])
+                self.received.update(json.loads(message["Body"])["detail"]["number"] for message in messages)
+                # One by one, a consumer on a busy machine would fall behind for good.
+                if entries := [{"Id": str(index), "ReceiptHandle": one["ReceiptHandle"]} for index, one in enumerate(messages)]:
+                    self.sqs.delete_message_batch(QueueUrl=self.queue, Entries=entries)
             except (BotoCoreError, ClientError) as failure:
                 print(f"{self.account} cannot receive: {failure}")
 
