@@ -136,6 +136,7 @@ before = browser.evaluate("Date.now()")
 browser.go("archives")
 browser.click("Replay…")
 check(browser.evaluate("Date.parse(document.querySelector('[name=to]').value)") >= before)
+browser.see("No rule would get an event")
 browser.click("Close")
 a("events:DeleteArchive", ArchiveName="latest")
 
