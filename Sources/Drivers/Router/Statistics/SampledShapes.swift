@@ -83,7 +83,9 @@ package final class SampledShapes {
         let key: UInt64 = KindKey.of(event)
         if latest?.address != address { latest = accounts[address.account]?.buses[address] }
         guard let kind = latest?.kinds[key], kind.samples >= Self.firstSamples, kind.skipped < Self.eventsPerSample,
-            now - kind.sampledAt < Self.sampleInterval
+            now - kind.sampledAt < Self.sampleInterval,
+            // The bus may have been deleted and created again. Asking for each event would double the cost.
+            now.milliseconds / 1_000 == kind.lastSeen.milliseconds / 1_000 || latest.map(isCurrent) == true
         else { return sample(event, key: key, on: address, at: now) }
         kind.skipped += 1
         kind.counts.later.events += 1

@@ -93,7 +93,7 @@ extension DenyTable {
             retainedViews("ListCatalog", .init(arn: "*"), "", "@"),
             [bus.arn, scene.arn("events", "event-bus/b")].flatMap { arn in
                 let sample = PipeScene.quoted("{'source':'s','detail-type':'t','detail':{}}")
-                let resource = DenyRow.Resource(arn: arn, isTagged: true)
+                let resource = DenyRow.Resource(arn: arn, spellings: [arn], isTagged: true)
                 return retainedViews("DescribeCatalog", resource, "'bus':'@'", "@ busbar:TailEvents")
                     + retainedViews("TestEvents", resource, "'bus':'@','events':[\(sample)]", "@")
             },

@@ -127,6 +127,7 @@ import Testing
         try api.scene.must("events:DeleteEventBus", "'Name':'b'")
         try api.scene.must("events:CreateEventBus", "'Name':'b'")
         #expect(try types().isEmpty)
+        api.scene.wait(1)
         try api.publish(["{'new':true}"], to: .classic)
         #expect(try types().first?.detailFields == ["new boolean 1.0"])
     }
