@@ -30,7 +30,8 @@ struct OwnerAccess {
 
     func requireActive(_ bus: CatalogBus) throws(AWSError) {
         guard context.hosts(bus.account), context.isPaused(bus.account) else { return }
-        throw AWSError(.serviceUnavailable, "Account \(bus.account), which has the bus, is not available now.")
+        let text: String = context.suspensionNotice(of: bus.account) ?? CallHandlers.pausedText(bus.account)
+        throw AWSError(.serviceUnavailable, text)
     }
 
     func requireExisting(_ bus: BusAddress) throws(AWSError) {
