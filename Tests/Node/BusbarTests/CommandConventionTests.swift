@@ -14,7 +14,10 @@ private struct Described {
 
     var name: String { path.joined(separator: " ") }
 
-    static func all() throws -> [Described] {
+    /// Describing all commands takes seconds, so the tests share it.
+    static let all = Result { try describeAll() }
+
+    private static func describeAll() throws -> [Described] {
         func leaves(_ type: any ParsableCommand.Type, _ help: JSONObject, _ path: [String]) -> [Described] {
             let objects = { (field: String) in (help[field]?.array ?? []).compactMap(\.object) }
             let inner = type.configuration.subcommands
@@ -41,7 +44,7 @@ private struct Described {
             let name = Self.name(of: argument)
             return (argument["kind"] == "option" ? ["--\(name)"] : []) + [samples[name] ?? "sample"]
         }
-        return try BusbarCommand.parseAsRoot(path + required + options)
+        return try type.parseAsRoot(required + options)
     }
 }
 
@@ -93,7 +96,7 @@ private struct Described {
     }
 
     @Test func everyCommandFollowsTheConventions() throws {
-        let commands = try Described.all()
+        let commands = try Described.all.get()
         let model = try #require(commands.first { $0.name == "map" })
         #expect(commands.flatMap { Self.breaches(of: $0, model: model) } == [])
         let missing = (Self.actions + Self.files).filter { name in !commands.contains { $0.name == name } }
@@ -104,7 +107,7 @@ private struct Described {
         let places = [["BUSBAR_ADMIN": "http://a"], ["AWS_ENDPOINT_URL": "http://b"]].map {
             Caller.Surroundings(environment: $0, folder: "/nonexistent", hasDevelopmentNode: { true })
         }
-        let commands = try Described.all().filter { $0.type is any SharedCommand.Type }
+        let commands = try Described.all.get().filter { $0.type is any SharedCommand.Type }
         func callers(_ name: String, _ options: String) throws -> [Caller] {
             let words = options.split(separator: " ").map(String.init)
             let parsed = try commands.first { $0.name == name }?.parse(words) as? any SharedCommand
