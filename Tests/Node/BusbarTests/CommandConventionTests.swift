@@ -40,7 +40,11 @@ private struct Described {
     /// The command with a value for each argument that it requires.
     func parse(_ options: [String]) throws -> any ParsableCommand {
         let samples = ["event": "5c8a3f0e-0a5c-4e1b-9d53-0f4a3c2b1a00", "from": "2030-01-01"]
-        let required = arguments.filter { $0["isOptional"] == false }.flatMap { argument in
+        // `explain` needs its event, unless an option replaces it.
+        let needed = arguments.filter {
+            $0["isOptional"] == false || $0["kind"] == "positional" && Self.name(of: $0) == "event"
+        }
+        let required = needed.flatMap { argument in
             let name = Self.name(of: argument)
             return (argument["kind"] == "option" ? ["--\(name)"] : []) + [samples[name] ?? "sample"]
         }
