@@ -25,7 +25,7 @@ import Testing
                 try grant.putRaw(given)
                 #expect(try grant.received("s") == [isHiding ? hidden : shown].compactMap(\.self), "\(given)")
             }
-            try grant.putRaw("{'a':{'b':1}}", type: "text/plain")
+            try grant.putRaw("{'a':{'b':1}}", type: "application/octet-stream")
             #expect(try grant.received("s") == [])
         }
     }
