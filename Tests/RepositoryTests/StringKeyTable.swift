@@ -72,6 +72,7 @@ enum StringKeyTable {
         ],
         "RuleCatalog": [
             "BusAddress", "ScheduledTarget", "buses", "names", "namesByTarget", "noticeRules", "numbers", "regions",
+            "subscribedRules",
             "rules",
             "undecodable",
         ],

@@ -43,8 +43,8 @@ import Testing
         let users = uses(of: "work: .unlimited", "WorkBudget = .unlimited", "WorkBudget.unlimited")
         #expect(
             users == [
-                "BusMatcher", "CatalogDelta+Footprint", "CatalogWrite", "FeedFilter+Pattern", "MessageFilter",
-                "ReplayPutter",
+                "BusMatcher", "CatalogDelta+Footprint", "CatalogWrite", "FeedFilter+Pattern", "GrantViews",
+                "MessageFilter", "ReplayPutter",
             ]
         )
     }
@@ -60,7 +60,9 @@ import Testing
     /// The others compile the configuration, the operator's guardrails, and the input of a call that has paid for it.
     @Test func onlyTheCacheCompilesStoredPolicies() {
         #expect(
-            Set(uses(of: "CompiledPolicy(")) == ["Guardrail", "IdentityDirectory", "PolicyCache", "PolicySimulation"]
+            Set(uses(of: "CompiledPolicy(")) == [
+                "Guardrail", "IdentityDirectory", "PolicyCache", "PolicyOperations", "PolicySimulation",
+            ]
         )
     }
 }

@@ -63,7 +63,7 @@ final class FieldCut {
         // Data that is not JSON is a string here. Like any single value, it has no fields to tell apart.
         let first: UInt8? = document.data.first { $0 > UInt8(ascii: " ") }
         guard first == UInt8(ascii: "{") || first == UInt8(ascii: "[") else { return .withheld }
-        let budget: WorkBudget = WorkBudget()
+        let budget: WorkBudget = work.successor()
         defer {
             work.charge(budget.spent + Self.stepsPerByte * event.stored.count)
             if nodeBytes > Self.keptBytes { (nodes, nodeBytes) = ([Node(path: [], sight: nodes[0].sight)], 0) }

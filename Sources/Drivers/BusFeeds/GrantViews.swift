@@ -102,9 +102,12 @@ package final class GrantViews {
     private func matches(_ event: RetainedEvent, _ matcher: RuleMatcher, work: WorkBudget) -> Bool? {
         guard let data = event.document?.data.drop(while: { $0 <= UInt8(ascii: " ") }) else { return nil }
         guard data.first == UInt8(ascii: "{") else { return false }
-        let budget: WorkBudget = WorkBudget(limit: WorkBudget.matchingLimit(eventBytes: data.count))
+        let budget: WorkBudget = work.successor()
         defer { work.charge(budget.spent + data.count) }
-        return scratch.matching(Array(data), from: 0, matcher, work: budget).map { !$0.isEmpty }
+        let found: [UInt32]? = budget.matching(eventBytes: data.count) {
+            scratch.matching(Array(data), from: 0, matcher, work: $0)
+        }
+        return found.map { !$0.isEmpty }
     }
 }
 

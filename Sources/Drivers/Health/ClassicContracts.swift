@@ -124,9 +124,14 @@ final class ClassicContracts {
     }
 
     private func note(_ losses: [FieldLoss], of kind: SampledKind, forRule name: String, on bus: BusAddress) {
+        let work: WorkBudget = monitor.context.work(of: bus.account)
         guard let rule = monitor.state.rule(name, on: bus), let text = rule.pattern, rule.state != .disabled,
-            case .success(let pattern) = Result(catching: { try Pattern.parse(text, mode: .stored, work: .unlimited) }),
-            let read = ReadFields.of(pattern, knowing: [("source", kind.source), ("detail-type", kind.detailType)]),
+            case .success(let pattern) = Result(catching: { try Pattern.parse(text, mode: .stored, work: work) }),
+            let read = ReadFields.of(
+                pattern,
+                knowing: [("source", kind.source), ("detail-type", kind.detailType)],
+                work: work
+            ),
             read.contains(where: { field in losses.contains { $0.concerns(field) } })
         else { return }
         for target in rule.targets where monitor.state.subscription(of: target, rule: name, on: bus) != nil {

@@ -97,11 +97,13 @@ extension [BrokenField] {
 extension ReadFields {
     /// The fields on which a pattern relies in events of which some strings are known, nil standing for an absent one.
     /// The result is nil if the pattern matches no such event.
-    package static func of(_ pattern: Pattern, knowing known: [(name: String, value: TextKey?)]) -> [TextKey]? {
+    package static func of(_ pattern: Pattern, knowing known: [(name: String, value: TextKey?)], work: WorkBudget)
+        -> [TextKey]?
+    {
         let isPossible: [Bool] = pattern.conditions.map { condition in
             let path: [UInt8] = pattern.paths[condition.path]
             guard let fact = known.first(where: { path.elementsEqual($0.name.utf8) }) else { return true }
-            return fact.value.map { accepts($0.text, condition) } ?? condition.acceptsAbsence
+            return fact.value.map { accepts($0.text, condition, work: work) } ?? condition.acceptsAbsence
         }
         let branches: [Pattern.Branch] = pattern.branches.filter { $0.conditions.allSatisfy { isPossible[Int($0)] } }
         guard !branches.isEmpty else { return nil }
@@ -111,10 +113,9 @@ extension ReadFields {
     }
 
     /// A condition that cannot be tried alone may accept the value.
-    private static func accepts(_ value: String, _ condition: Pattern.Condition) -> Bool {
+    private static func accepts(_ value: String, _ condition: Pattern.Condition, work: WorkBudget) -> Bool {
         let text: String = "{\"k\":[\(condition.alternatives.map(\.description).joined(separator: ","))]}"
         let event: [UInt8] = JSONValue.object(["k": .string(value)]).bytes
-        let work: WorkBudget = WorkBudget()
         do {
             return try Pattern.parse(text, mode: .stored, work: work).explain(event, branches: 0, work: work)?.matches
                 ?? true

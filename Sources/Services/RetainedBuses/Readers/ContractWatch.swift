@@ -180,12 +180,15 @@ final class ContractWatch {
         var known: [(name: String, value: TextKey?)] = [
             ("SystemMetadata.aws:Source", kind.source), ("SystemMetadata.aws:DetailType", kind.detailType),
         ]
+        let work: WorkBudget = context.work(about: reader.link.subscriber.account)
         if kind.source != nil { known += [("Data.source", kind.source), ("Data.detail-type", kind.detailType)] }
         do throws(FeedRefusal) {
             var entitlement: Entitlement = try access.entitlement(of: reader)
             guard reader.progress.position != .finished, try entitlement.includes(finding.event) else { return [] }
             guard !attachment.filter.isEmpty else { return attachment.readFields }
-            return ReadFields.of(try attachment.filter.pattern(), knowing: known).map { $0 + attachment.readFields }
+            return ReadFields.of(try attachment.filter.pattern(), knowing: known, work: work).map {
+                $0 + attachment.readFields
+            }
                 ?? []
         } catch {
             // One that is refused learns nothing of the events.
