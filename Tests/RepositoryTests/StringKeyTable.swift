@@ -57,7 +57,12 @@ enum StringKeyTable {
         "Pipes": ["blockedGroups", "counts", "failed", "groups"],
         "Polling": ["pollers", "receipts", "removed", "runningGroups"],
         "Queues": ["QueueKey", "QueueTenant", "attempts"],
-        "Replication": ["Member", "entries", "lines", "pending"],
+        "Replication": [
+            "Member", "accounts", "changes", "declarations", "declared", "deleted", "deletedSecrets", "entries",
+            "files",
+            "found", "holders", "inner", "known", "lines", "maps", "members", "names", "newAccounts", "pending",
+            "places", "refusals", "waiting",
+        ],
         "RetainedBuses": ["fields"],
         "RetainedModel": ["RetainedARN"],
         "Rollouts": [
@@ -86,7 +91,7 @@ enum StringKeyTable {
         "Schedules": ["ScheduleError"],
         "ServiceHosting": ["actions", "served"],
         "ServiceKit": ["Kind", "index", "prefixes"],
-        "Sessions": ["Key"],
+        "Sessions": ["Key", "fields"],
         "SigV4": ["Scope"],
         "Stacks": ["functions", "newNeeds"],
         "Subscribers": ["fields", "found", "keys"],

@@ -211,14 +211,18 @@ package final class RouterContext {
             return MemoryLedger.refusal(ofRecord: bytes) ?? budget.refusal(of: [(key, bytes)], for: account)
         }
         (schedules.onRecord, schedules.refuseRecord) = (queues.onRecord, queues.refuseRecord)
-        store.resource = { [weak self] in self?.resource(of: $0) }
-        store.messageOwners = { [weak self] in self?.messageOwners(in: $0) }
-        store.payer = { [weak self] in self?.owner(of: $0)?.number }
+        describeOwners(to: store)
         clock.onStep = { [weak self] in
             self?.notice(.clockSet(by: $0))
             self?.marks.noteStep()
             self?.onClockStep()
         }
+    }
+
+    private func describeOwners(to store: EncryptedStore) {
+        store.resource = { [weak self] in self?.resource(of: $0) }
+        store.messageOwners = { [weak self] in self?.messageOwners(in: $0) }
+        store.payer = { [weak self] in self?.owner(of: $0)?.number }
     }
 
     private func watchSchedules() {
