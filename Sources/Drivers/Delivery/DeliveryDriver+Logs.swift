@@ -11,13 +11,10 @@ extension DeliveryDriver {
         queue.log = log
         (log.reader, log.parksWhileDown, log.batch, log.isStalled) = (reader, offer.parksWhileDown, offer.batch, false)
         let now: Timestamp = clock.now
-        if offer.isUrgent { queue.health.probe(by: now) }
-        if queue.logged.count == 0 { log.overdue = [] }
         let bytes: UInt64 = offer.events.reduce(0) { $0 + UInt64($1.bytes.count) }
         queue.logged += BacklogSize(count: UInt64(offer.events.count), bytes: bytes)
         for event in offer.events {
             if event.isBlamed { log.blamesBefore = max(log.blamesBefore, event.sequence + 1) }
-            if event.isOverdue { log.overdue.insert(event.sequence) }
             queue.fresh.append(
                 DeliveryAttempt(
                     ref: DeliveryRef(event: event.sequence, target: target),
@@ -111,10 +108,6 @@ extension DeliveryDriver {
                     postpone(attempt, on: queue, until: now, attempts: 0, failure, &aftermath)
                     continue
                 }
-            } else if failure.blame == .unknown, log.overdue.contains(attempt.ref.event) {
-                dispatcher.record(.attemptFailed(failure, willRetry: false), target: queue.target)
-                aftermath.letters.append(DeadLetter(attempt: attempt, failure: failure, exhausted: .age, retries: 0))
-                continue
             } else if log.parks(failure) || failure.blame == .unknown && attempt.ref.event < log.blamesBefore,
                 !mustWait || queue.order == nil || !failure.isRetryable && failure.blame == .event
             {

@@ -32,12 +32,9 @@ package struct LogOffer {
         package let mayRepeat: Bool
         /// Whether the target has just taken a later event, so that a failure is this one's own.
         package let isBlamed: Bool
-        /// Whether it has failed for as long as retries last, and the target has then taken a later event of its key.
-        package let isOverdue: Bool
 
-        package init(sequence: UInt64, bytes: [UInt8], mayRepeat: Bool, isBlamed: Bool, isOverdue: Bool) {
-            (self.sequence, self.bytes, self.mayRepeat) = (sequence, bytes, mayRepeat)
-            (self.isBlamed, self.isOverdue) = (isBlamed, isOverdue)
+        package init(sequence: UInt64, bytes: [UInt8], mayRepeat: Bool, isBlamed: Bool) {
+            (self.sequence, self.bytes, self.mayRepeat, self.isBlamed) = (sequence, bytes, mayRepeat, isBlamed)
         }
     }
 
@@ -47,8 +44,6 @@ package struct LogOffer {
     package let events: [Event]
     /// Whether they use up their retries also while the whole target is down.
     package var parksWhileDown: Bool = false
-    /// Whether they are attempted without waiting for an open breaker.
-    package var isUrgent: Bool = false
     /// The events of one call to the target, and how long the first waits for the others.
     package var batch: (size: Int, window: Duration) = (1, .zero)
 
@@ -82,8 +77,6 @@ final class LogHead {
     var parksWhileDown: Bool = false
     /// The failure of an event with a lower sequence is its own, because a later event has succeeded.
     var blamesBefore: UInt64 = 0
-    /// The sequences of the events that get no retry.
-    var overdue: Set<UInt64> = []
     /// Failed attempts whose cause is not known yet. They keep their keys.
     var undecided: [(attempt: DeliveryAttempt, failure: DeliveryFailure)] = []
     var timer: TimerToken?

@@ -118,36 +118,6 @@ import Testing
         expectOrder(scene.script.delivered, groups: 2)
     }
 
-    @Test(arguments: [1, 3], [true, false])
-    func badEventsOfTheOnlyGroupBecomeLettersAfterADay(count: Int, takesChains: Bool) throws {
-        let scene = try SubscriberScene()
-        scene.script.takesChains = takesChains
-        let arn = try scene.subscribe { $0.isOrdered = true }
-        scene.script.failure = { $0 <= count ? Script.ambiguous : nil }
-        try scene.publish(10)
-        scene.wait(86_000)
-        #expect(try scene.script.delivered == [] && scene.parked() == 0)
-        scene.wait(7_200)
-        #expect(try scene.script.delivered == Array(count + 1...10) && scene.status(arn).lagEvents == 0)
-        #expect(try scene.node.book(scene.node.bus(of: RouterScene.b)).kept == count && scene.parked() == 0)
-    }
-
-    @Test func aTargetThatFailsForLongerThanADayGetsEverythingInOrder() throws {
-        let scene = try SubscriberScene()
-        try scene.subscribe { $0.isOrdered = true }
-        var (failedAt, delays) = (Timestamp.zero, [Duration]())
-        scene.script.failure = { [shard = scene.node.shard] number in
-            if number == 1 { failedAt = shard.now } else { delays.append(shard.now - failedAt) }
-            return Script.ambiguous
-        }
-        try scene.publish(4)
-        scene.wait(100_000)
-        #expect((10...16).contains(delays.count) && delays.allSatisfy { $0 < .seconds(5) }, "\(delays)")
-        scene.script.failure = { _ in nil }
-        scene.wait(1_000)
-        #expect(scene.script.delivered == [1, 2, 3, 4] && scene.node.book(scene.node.bus(of: RouterScene.b)).kept == 0)
-    }
-
     @Test func aStoppedSubscriberRetriesNothingAndADeletedOneKeepsLetters() throws {
         let scene = try SubscriberScene()
         let arn = try scene.subscribe()

@@ -26,10 +26,6 @@ struct Outage {
     private(set) var retryAt: Timestamp = .zero
     /// Whether an event was offered since the latest stall.
     var isProbing: Bool = false
-    /// Nil unless all failures since the latest certain one may have been those of events.
-    var deadlock: Deadlock?
-    /// Whether the event that was offered has overtaken others of its group.
-    var isOvertaking: Bool = false
     private var retries: Int = 0
     private var search: Search?
     /// The search before the scout that is under way.
@@ -47,10 +43,7 @@ struct Outage {
     /// `jitter` is from 0.5 to 1.
     mutating func note(_ stall: LogStall, position: UInt64, now: Timestamp, jitter: Double) {
         (failure, isProbing) = (stall.failure ?? failure, false)
-        if stall.failure != nil { deadlock = stall.isInDoubt ? deadlock ?? Deadlock(since: now) : nil }
-        if isOvertaking {
-            isOvertaking = false
-        } else if let former = formerSearch {
+        if let former = formerSearch {
             formerSearch = nil
             if stall.failure == nil { search = former } else { scouts += 1 }
             let wait: Duration = stall.failure == nil ? .seconds(1) : .milliseconds(50 << min(scouts, 7))
@@ -60,7 +53,6 @@ struct Outage {
             let wait: Duration = .milliseconds((isBusy ? 100 : 1_000) << min(retries, 6))
             retryAt = now + min(wait, failure?.retryWithin ?? Self.longestWait, Self.longestWait) * jitter
             retries += 1
-            if stall.failure != nil { deadlock?.noteFailure(at: now) }
             if search?.isAtHead == true && search?.hasSkipped == true || nextScout == nil { search = nil }
         }
         retryAt = max(retryAt, stall.until)

@@ -13,13 +13,7 @@ import StorePorts
 ///
 /// Every change only calls ``poke()``. On a later turn, ``advance()`` compares what is with what should be, and takes the next step.
 final class SubscriberPump {
-    private enum Purpose {
-        case flow, probe, scout
-        /// A scout of the oldest event's own group.
-        case overtaking
-
-        var isAhead: Bool { self == .scout || self == .overtaking }
-    }
+    private enum Purpose { case flow, probe, scout }
 
     private static let largestPage: Int = 1_024
     private static let mostOpen: Int = 4_096
@@ -63,8 +57,6 @@ final class SubscriberPump {
     private var doubtfulVersion: Int?
     /// The failures of events before this sequence are their own, because it was delivered while they waited.
     private var blamesBefore: UInt64 = 0
-    /// The events before this sequence have had their retries: see ``Deadlock``.
-    private var overdueBefore: UInt64 = 0
 
     init(_ record: SubscriberRecord, progress: Progress?, host: PumpHost) {
         (self.record, self.host, revisions) = (record, host, SubscriberRevisions(host.router))
@@ -208,7 +200,7 @@ final class SubscriberPump {
         if window.progress.run != record.run.number {
             guard window.isEmpty else { return }
             window = ReadWindow(progress)
-            (hasHoles, mustDrain, blamesBefore, overdueBefore, outage) = (false, false, 0, 0, nil)
+            (hasHoles, mustDrain, blamesBefore, outage) = (false, false, 0, nil)
         }
         guard now >= max(owner.retryAt, restsUntil) else { return wake(at: max(owner.retryAt, restsUntil)) }
         guard owner.isAttached else { return attach() }
@@ -286,19 +278,14 @@ extension SubscriberPump {
         // A target that is only busy goes on with its other attempts, which may take long.
         guard window.isEmpty || !needsEmptyWindow && !outage.isProbing && outage.failure?.isOwn != false else { return }
         guard now < outage.retryAt else {
-            if read?.purpose.isAhead == true { cancelRead() }
+            if read?.purpose == .scout { cancelRead() }
             guard read == nil, unattempted.count == 0 else { return }
             return begin(.probe, from: window.readPosition, events: 1)
         }
         wake(at: outage.retryAt)
-        let position: BusPosition = window.progress.position
-        if record.isOrdered, read == nil, let next = self.outage?.deadlock?.beginSearch(behind: position.next, now: now)
-        {
-            return begin(.overtaking, from: BusPosition(epoch: position.epoch, next: next), events: 16)
-        }
         guard read == nil, window.isEmpty, let scout = outage.nextScout else { return }
         guard now >= scout.time else { return wake(at: scout.time) }
-        begin(.scout, from: BusPosition(epoch: position.epoch, next: scout.from), events: 256)
+        begin(.scout, from: BusPosition(epoch: window.progress.position.epoch, next: scout.from), events: 256)
     }
 
     /// Whether the account has storage and memory for further events. If not, the pump is woken later.
@@ -360,16 +347,15 @@ extension SubscriberPump {
         owner.note(page)
         guard let key = revisions.current, page.events.isEmpty || findRoom() else { return }
         if page.next.epoch != window.progress.position.epoch {
-            guard window.isEmpty, !purpose.isAhead, window.cursor == window.progress.position.next else {
+            guard window.isEmpty, purpose != .scout, window.cursor == window.progress.position.next else {
                 (mustDrain, hasHoles, outage) = (true, true, nil)
                 return
             }
             let first: UInt64 = page.gap?.sequences.lowerBound ?? page.events.first?.sequence ?? page.next.next
             window.enter(BusPosition(epoch: page.next.epoch, next: min(first, window.cursor)))
-            (blamesBefore, overdueBefore) = (0, 0)
+            blamesBefore = 0
         }
         guard purpose != .scout else { return sendScout(of: page, to: key) }
-        guard purpose != .overtaking else { return overtake(with: page, at: key) }
         if let gap = page.gap, window.progress.note(gap) {
             host.onGap(self, gap)
             host.save(self, within: .zero)
@@ -399,22 +385,12 @@ extension SubscriberPump {
         offer([window.open(event, through: event.sequence + 1, number: host.store.nextSequence)], to: key)
     }
 
-    private func overtake(with page: FeedPage, at key: UInt64) {
-        guard outage?.deadlock?.isPrompt(at: host.clock.now) == true, let last = page.events.last else { return }
-        let event: RetainedEvent? = page.events.first { !window.progress.contains($0.sequence) }
-        outage?.deadlock?.noteTry(of: (event ?? last).sequence)
-        guard let event else { return }
-        outage?.isOvertaking = true
-        offer([window.open(event, through: event.sequence + 1, number: host.store.nextSequence)], to: key)
-    }
-
     private func offer(_ events: [ReadWindow.Taken], to key: UInt64) {
         // These sequences could be given out again after a crash.
         guard host.store.unreserved == nil else {
             _ = window.remove(events.map { $0.ref })
             window.forgetRefs()
             hasHoles = true
-            outage?.isOvertaking = false
             return
         }
         if host.readers[key] == nil { host.readers[key] = PumpHost.Weak(pump: self) }
@@ -424,12 +400,10 @@ extension SubscriberPump {
                     sequence: $0.ref,
                     bytes: $0.event.stored,
                     mayRepeat: $0.mayRepeat,
-                    isBlamed: $0.event.sequence < blamesBefore,
-                    isOverdue: $0.event.sequence < overdueBefore
+                    isBlamed: $0.event.sequence < blamesBefore
                 )
             }
         )
-        offer.isUrgent = outage?.isOvertaking == true
         offer.parksWhileDown = revisions.terms.hasRetryPolicy
         if outage == nil { offer.batch = revisions.terms.batch } else { outage?.isProbing = true }
         host.driver.accept(offer, target: key, from: self)
@@ -549,10 +523,8 @@ extension SubscriberPump: LogReader {
         }
         if let ended = outage {
             if ending != .diverted { blamesBefore = last.lowerBound }
-            // The target has also answered if it has refused the later event for good.
-            if ended.isOvertaking { overdueBefore = last.lowerBound }
             if let pause = ended.failure?.retryAfter, pause > .zero { restsUntil = ended.retryAt }
-            if read?.purpose.isAhead == true { cancelRead() }
+            if read?.purpose == .scout { cancelRead() }
             outage = nil
         }
         poke()

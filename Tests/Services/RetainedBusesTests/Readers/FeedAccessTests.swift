@@ -64,14 +64,16 @@ import Testing
 
     @Test func oneAccountsFiltersTakeOnlyAPartOfTheOwnersMemory() throws {
         let scene = try FeedScene()
-        let first = try scene.attach(scene.client(data: "{'n':[1]}"))
+        // Large enough that the records of the subscribers fit beside their filters.
+        let pattern = "{\((1...20).map { "'field\($0)':[\($0)]" }.joined(separator: ","))}"
+        let first = try scene.attach(scene.client(data: pattern))
         let footprint = try first.attachment.filter.footprint(work: WorkBudget())
         scene.node.router.catalog.budget.limits.accountResources = 4 * 100 * footprint
-        for _ in 1..<100 { _ = try scene.attach(scene.client(data: "{'n':[1]}")) }
-        #expect(try scene.refusal(toAttach: scene.client(data: "{'n':[1]}")) == .limit)
-        #expect(try scene.refusal(toAttach: scene.client(of: FeedScene.owner, data: "{'n':[1]}")) == nil)
+        for _ in 1..<100 { _ = try scene.attach(scene.client(data: pattern)) }
+        #expect(try scene.refusal(toAttach: scene.client(data: pattern)) == .limit)
+        #expect(try scene.refusal(toAttach: scene.client(of: FeedScene.owner, data: pattern)) == nil)
         _ = try scene.perform(.detach, by: first).get()
-        #expect(try scene.refusal(toAttach: scene.client(data: "{'n':[1]}")) == nil)
+        #expect(try scene.refusal(toAttach: scene.client(data: pattern)) == nil)
     }
 
     @Test func aPolicyCanDemandAFilter() throws {

@@ -130,12 +130,16 @@ import Testing
         try scene.publish(1...2)
         let earlier = scene.image
         try scene.publish(3...5)
-        client.liveFrom = 6
+        client.liveFrom = try scene.log.head
         try scene.restore(earlier)
         try scene.publish(6...7)
         _ = try scene.perform(.attach(client.attachment, .position(client.position)), by: client).get()
-        scene.read(client)
-        #expect(client.page?.events.map { $0.document?.isReplay } == [true, true, false, false])
+        var marks: [Bool?] = []
+        repeat {
+            scene.read(client)
+            marks += client.page?.events.map { $0.document?.isReplay } ?? []
+        } while client.page != nil
+        #expect(marks == [true, true, false, false])
     }
 
     @Test func theOwnerListsItsSubscribersInPagesWithTheirLag() throws {

@@ -116,7 +116,7 @@ import Testing
         scene.read(try scene.attach(scene.client(system: "{'aws:DeliveryType':['LIVE']}")))
         try scene.publish(1...3)
         for client in clients {
-            client.liveFrom = 3
+            client.liveFrom = BusPosition(epoch: client.position.epoch, next: 3)
             scene.read(client)
         }
         #expect(clients[0].page?.events.map { $0.document?.isReplay } == [true, true, false])

@@ -20,7 +20,7 @@ final class FeedScene {
         let link: FeedLink
         var attachment: FeedAttachment
         var position = BusPosition(epoch: 0, next: 0)
-        var liveFrom: UInt64 = 0
+        var liveFrom = BusPosition(epoch: 0, next: 0)
         var until: Timestamp?
         var events = 1_000
         /// The result of its latest read; nil while that waits.
@@ -194,7 +194,7 @@ final class FeedScene {
         let read = FeedRead(
             link: client.link,
             from: client.position,
-            liveFrom: BusPosition(epoch: client.position.epoch, next: client.liveFrom),
+            liveFrom: client.liveFrom,
             until: client.until,
             events: client.events,
             bytes: 1 << 20
