@@ -56,11 +56,16 @@ final class CellAdministrator {
         reload(site)
     }
 
-    /// Submits the edits in a member's files to whoever believes to lead.
+    /// Submits the edits in a member's files to whoever believes to lead. A lost response makes it send them again.
     private func reload(_ site: CellSite) {
         guard site.machine.isRunning else { return }
         if let value = site.entries[TenantLedger.setting] { ledger.intended.insert(value) }
         let inputs: [FileInput] = site.inputs(in: ledger)
+        submit(inputs)
+        if !generator.chance(0.9) { submit(inputs) }
+    }
+
+    private func submit(_ inputs: [FileInput]) {
         workload.request { [self] service in
             service.take(inputs) { [self] former, state in
                 for (key, value) in inputs.flatMap(\.changes) where CellState.parent(of: key) != nil {
