@@ -5,7 +5,7 @@ import Stacks
 import TestSupport
 import Testing
 
-/// Checks the contract of docs/reference/stack-deployments.md after every call, for generated pairs of templates.
+/// Checks the contract of docs/reference/stack-export.md after every call, for generated pairs of templates.
 @Suite struct StackContractTests {
     private static let prefix = "arn:aws:sqs:us-east-1:\(StackScene.first):"
 

@@ -14,7 +14,7 @@ import StackRecords
 import StorePorts
 import Testing
 
-/// The node's records of stacks (docs/reference/stack-deployments.md). JSON is written with single quotes.
+/// The node's records of stacks (docs/reference/stack-export.md). JSON is written with single quotes.
 @Suite struct StackRecordTests {
     private final class Lines: AuditLog {
         var text = ""
