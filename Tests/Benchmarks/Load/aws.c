@@ -1,5 +1,6 @@
 /* Signed PutEvents, ReceiveMessage and DeleteMessageBatch over HTTP/1.1, for the queues q0, q1 and so on.
- * The variables PRODUCER and CONSUMER have an access key ID, its secret, and optionally a session token, separated by spaces. */
+ * The variables PRODUCER and CONSUMER have an access key ID, its secret, and optionally a session token, separated by spaces.
+ * RETAINED_BUS has the ARN of a retained bus, or EVENT_BUS the name of a classic one. */
 #define _GNU_SOURCE
 #include "load.h"
 
@@ -8,7 +9,7 @@
 #include <string.h>
 
 static struct signer events = {.service = &events_service}, sqs = {.service = &sqs_service};
-static const char *account, *bus;
+static const char *account, *bus, *retained_bus;
 static struct buffer body;
 
 static const char *variable(const char *name) {
@@ -28,6 +29,7 @@ static void read_key(struct signer *signer, const char *name) {
 static void open_aws(struct connection *connection) {
     account = variable("AWS_ACCOUNT_ID");
     bus = getenv("EVENT_BUS");
+    if ((retained_bus = getenv("RETAINED_BUS"))) events.service = &retained_service;
     read_key(&events, "PRODUCER");
     if (connection->subscriber) {
         struct signer *signer = &connection->subscriber->signer;
@@ -48,8 +50,10 @@ static void call(struct connection *connection, struct signer *signer, const cha
 
 static void put(struct connection *connection) {
     body.length = 0;
+    append_format(&body, "{");
+    if (retained_bus) append_format(&body, "\"EventBusArn\":\"%s\",", retained_bus);
     for (int index = 0; index < batch; index++) {
-        append_format(&body, "%s{", index ? "\"}," : "{\"Entries\":[");
+        append_format(&body, "%s{", index ? "\"}," : "\"Entries\":[");
         if (bus) append_format(&body, "\"EventBusName\":\"%s\",", bus);
         append_format(&body, "\"Source\":\"bench\",\"DetailType\":\"measured\",\"Detail\":\"");
         append_event(&body, true);
@@ -86,7 +90,7 @@ static void delete_messages(struct connection *connection, const char *response)
 static size_t read_aws(struct connection *connection) {
     const char *head = connection->input.bytes, *response = complete_body(&connection->input);
     if (!response) return 0;
-    if (strncmp(head, "HTTP/1.1 200", 12) || (connection->pending && strstr(response, "Code\":"))) fail("a call failed", response);
+    if (strncmp(head, "HTTP/1.1 200", 12) || (connection->pending && (strstr(response, "\"ErrorCode\":") || strstr(response, "\"Code\":")))) fail("a call failed", response);
     if (connection->pending) confirm(connection);
     else delete_messages(connection, response);
     return connection->input.length;

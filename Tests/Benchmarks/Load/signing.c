@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 const struct service events_service = {.name = "events", .version = "1.1", .prefix = "AWSEvents"};
+const struct service retained_service = {.name = "events", .version = "1.1", .prefix = "AWSEventsV2"};
 const struct service sqs_service = {.name = "sqs", .version = "1.0", .prefix = "AmazonSQS"};
 
 static void start_hmac(SHA256_CTX *state, const unsigned char *key, unsigned char padding) {

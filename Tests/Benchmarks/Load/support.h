@@ -45,7 +45,7 @@ struct service {
     const char *name, *version, *prefix;
 };
 
-extern const struct service events_service, sqs_service;
+extern const struct service events_service, retained_service, sqs_service;
 
 /* One access key's calls to one service. */
 struct signer {

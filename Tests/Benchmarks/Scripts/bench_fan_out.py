@@ -2,6 +2,7 @@
 
 saturated: as many events as the consumers take. paced: a fixed rate, for the delay. backlog: that rate without consumers.
 All figures are for a copy, which is one event for one subscriber. They are medians of rounds on fresh servers, in alternating order.
+The peer of a retained bus is one stream with a durable consumer for each subscriber; that of a classic bus has a stream for each.
 With the server `busbar-direct`, the owner's rules send straight to the queues. That shows what the subscribers' buses cost.
 `ratio` is the CPU time of the first server divided by this one's in the same round.
 """
@@ -23,7 +24,15 @@ from typing import NamedTuple
 from end_to_end_servers import Case, Servers, build_load, processor
 from fan_out_busbar import start_busbar
 from fan_out_nats import start_nats
-from fan_out_scene import PLACES, Layout, Scene, Usage, subscriber_variables, usage
+from fan_out_scene import (
+    BUSES,
+    PLACES,
+    Layout,
+    Scene,
+    Usage,
+    subscriber_variables,
+    usage,
+)
 
 Figures = dict[str, float]
 LOADS: list[str] = ["saturated", "paced", "backlog"]
@@ -52,7 +61,7 @@ class Measurement(NamedTuple):
 
     @property
     def name(self) -> str:
-        return f"{self.layout.subscribers} {self.layout.place}"
+        return f"{self.layout.bus} {self.layout.subscribers} {self.layout.place}"
 
 
 def load_options(measurement: Measurement, seconds: float, copies_per_second: int) -> dict[str, int]:
@@ -111,7 +120,7 @@ def measure(server: str, measurement: Measurement, options: argparse.Namespace) 
         warm_up = servers.run_load(options.load, case, lambda: None, **load_options(measurement, 0.5, options.rate))
         await_storage(servers, scene, int(warm_up["events"]) * layout.subscribers)
         moments: list[Usage] = []
-        profile = options.profiles / f"{server}-{layout.subscribers}-{layout.place}-{measurement.load}.data" if options.profiles else None
+        profile = options.profiles / f"{server}-{measurement.name.replace(' ', '-')}-{measurement.load}.data" if options.profiles else None
         with contextlib.ExitStack() as profiler:
             def note_usage() -> None:
                 if profile and not moments:
@@ -141,7 +150,7 @@ def report(measurement: Measurement, server: str, rounds: list[Figures], first: 
         print(f"With {server}, the client may be the bottleneck: it used {cores:.2f} cores", file=sys.stderr)
     if as_json:
         setting = {"benchmark": "fan-out", "processor": processor(), "place": measurement.layout.place, "subscribers": measurement.layout.subscribers}
-        setting |= {"load": measurement.load, "server": server}
+        setting |= {"bus": measurement.layout.bus, "load": measurement.load, "server": server}
         print(json.dumps(setting | {"rates": rates, "ratio": ratio} | medians), flush=True)
         return
     cells = [
@@ -159,6 +168,7 @@ def read_options() -> argparse.Namespace:
     for name in ("--busbar", "--directory"):
         parser.add_argument(name, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--nats", help=argparse.SUPPRESS)
+    parser.add_argument("--buses", nargs="+", choices=BUSES, default=BUSES, help="the kinds of bus")
     parser.add_argument("--places", nargs="+", choices=PLACES, default=PLACES, help="where the subscribers are")
     parser.add_argument("--subscribers", nargs="+", type=int, default=[1, 10, 100], help="their numbers in a cell (1 10 100)")
     parser.add_argument("--edges", type=int, default=20, help="the number of edges, each a process with one subscriber (20)")
@@ -174,8 +184,10 @@ def read_options() -> argparse.Namespace:
     options = parser.parse_args()
     if min(*options.subscribers, options.edges, options.rate, options.seconds, options.rounds) <= 0:
         parser.error("numbers must be positive")
-    if max(*options.subscribers, options.edges) > 300:
-        parser.error("a bus has at most 300 rules")
+    if "classic" in options.buses and max(*options.subscribers, options.edges) > 300:
+        parser.error("a classic bus has at most 300 rules")
+    if "retained" in options.buses and "busbar-direct" in options.servers:
+        parser.error("the server `busbar-direct` needs --buses classic")
     if options.baseline and "baseline" not in options.servers:
         options.servers.insert(1, "baseline")
     for server in options.servers:
@@ -196,7 +208,10 @@ def main() -> None:
     options.load = build_load(Path(options.directory))
     if not options.json:
         print(f"Figures on {processor()}\n\n| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|")
-    layouts = [Layout(place, count) for place in options.places for count in ([options.edges] if place == "edges" else options.subscribers)]
+    layouts = [
+        Layout(bus, place, count)
+        for bus in options.buses for place in options.places for count in ([options.edges] if place == "edges" else options.subscribers)
+    ]
     for measurement in (Measurement(layout, load) for layout in layouts for load in options.loads):
         rounds: dict[str, list[Figures]] = {server: [] for server in options.servers}
         for number in range(options.rounds):

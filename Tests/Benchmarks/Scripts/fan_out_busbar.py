@@ -28,6 +28,7 @@ RULES: str = f"arn:aws:events:{REGION}:{OWNER}:rule/central/"
 PATTERN: str = '{"source": ["bench"], "detail": {"kind": ["order"]}}'
 JSON_SERVICES: dict[str, dict[str, str]] = {
     "events": {"version": "1.1", "prefix": "AWSEvents"}, "sqs": {"version": "1.0", "prefix": "AmazonSQS"},
+    "retained": {"version": "1.1", "prefix": "AWSEventsV2"},
 }
 
 
@@ -100,8 +101,8 @@ class Client:
             http.client.HTTPSConnection(HOST, key.port, timeout=60, context=trust) if key.tls else http.client.HTTPConnection(HOST, key.port, timeout=60)
         )
 
-    def call(self, service: str, operation: str, **fields: Any) -> bool:
-        """Raises OSError if the call is refused, as it is until the cells know each other's accounts."""
+    def call(self, service: str, operation: str, **fields: Any) -> str:
+        """Returns the body of the response. Raises OSError if the call is refused, as it is until the cells know each other's accounts."""
         if protocol := JSON_SERVICES.get(service):
             body = json.dumps(fields)
             headers = {"Content-Type": f"application/x-amz-json-{protocol['version']}", "X-Amz-Target": f"{protocol['prefix']}.{operation}"}
@@ -109,13 +110,13 @@ class Client:
             body = urllib.parse.urlencode({"Action": operation, "Version": "2010-05-08", **fields})
             headers = {"Content-Type": "application/x-www-form-urlencoded"}
         request = AWSRequest("POST", f"http://{HOST}:{self.key.port}/", headers, body)
-        SigV4Auth(Credentials(self.key.key_id, self.key.secret), service, REGION).add_auth(request)
+        SigV4Auth(Credentials(self.key.key_id, self.key.secret), "events" if service == "retained" else service, REGION).add_auth(request)
         self.connection.request("POST", "/", body, dict(request.headers))
         response = self.connection.getresponse()
         text = response.read().decode()
         if response.status != 200 or '"ErrorCode"' in text:
             raise OSError(f"{operation} of {self.key.account}: {text}")
-        return True
+        return text or "{}"
 
 
 def share_bus(owner: Client, accounts: list[str]) -> None:
@@ -143,6 +144,29 @@ def subscribe(client: Client, number: int, servers: Servers) -> None:
     servers.wait_until(lambda: client.call("events", "PutRule", EventBusName=CENTRAL, Name=name, EventPattern=PATTERN))
     target = {"Id": "bus", "Arn": bus, "RoleArn": role}
     servers.wait_until(lambda: client.call("events", "PutTargets", EventBusName=CENTRAL, Rule=name, Targets=[target]))
+    client.connection.close()
+
+
+def share_retained_bus(owner: Client, accounts: list[str]) -> str:
+    bus: str = json.loads(owner.call("retained", "CreateEventBus", Name="central"))["EventBusArn"]
+    statement = {"Principal": {"AWS": accounts}, "Action": "events:CreateSubscriber", "Resource": bus}
+    owner.call("retained", "PutResourcePolicy", ResourceArn=bus, PolicyDocument=policy(statement))
+    return bus
+
+
+def subscribe_to_retained_bus(client: Client, bus: str, number: int, servers: Servers) -> None:
+    account = client.key.account
+    name = f"subscriber-{number}"
+    queue = f"arn:aws:sqs:{REGION}:{account}:q{number}"
+    trust = policy({"Principal": {"Service": "events.amazonaws.com"}, "Action": "sts:AssumeRole"})
+    servers.wait_until(lambda: client.call("sqs", "CreateQueue", QueueName=f"q{number}"))
+    client.call("iam", "CreateRole", RoleName=name, AssumeRolePolicyDocument=trust)
+    client.call("iam", "PutRolePolicy", RoleName=name, PolicyName="subscription", PolicyDocument=policy({"Action": "sqs:SendMessage", "Resource": queue}))
+    fields = {
+        "FilterConfiguration": {"Filters": [{"Scope": "DATA", "Pattern": PATTERN}]},
+        "InvokeConfiguration": {"TargetArn": queue, "RoleArn": f"arn:aws:iam::{account}:role/{name}"},
+    }
+    servers.wait_until(lambda: client.call("retained", "CreateSubscriber", Name=name, EventBusArn=bus, **fields))
     client.connection.close()
 
 
@@ -199,13 +223,19 @@ def start_busbar(servers: Servers, program: str, layout: Layout) -> Scene:
         subscribers = nodes[-1].add_accounts(accounts)
     trust = ssl.create_default_context(cafile=servers.folder / f"{hub.name}.ca.pem")
     publisher = Client(owner, trust)
-    share_bus(publisher, accounts)
+    servers.port = hub.ports.api
+    servers.load_variables = {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "PRODUCER": f"{owner.key_id} {owner.secret}"}
+    if layout.bus == "retained":
+        servers.load_variables["RETAINED_BUS"] = share_retained_bus(publisher, accounts)
+    else:
+        share_bus(publisher, accounts)
+        servers.load_variables["EVENT_BUS"] = "central"
     for number, subscriber in enumerate(subscribers):
-        if layout.is_direct:
+        if layout.bus == "retained":
+            subscribe_to_retained_bus(Client(subscriber, trust), servers.load_variables["RETAINED_BUS"], number, servers)
+        elif layout.is_direct:
             open_queue(Client(subscriber, trust), publisher, number, servers)
         else:
             subscribe(Client(subscriber, trust), number, servers)
-    servers.port = hub.ports.api
-    servers.load_variables = {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "EVENT_BUS": "central", "PRODUCER": f"{owner.key_id} {owner.secret}"}
     peer_ports = [node.ports.peers for node in nodes] if layout.sites > 1 else []
     return Scene(subscribers, peer_ports, lambda: sum(node.count_messages() for node in nodes))

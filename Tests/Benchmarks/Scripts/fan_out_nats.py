@@ -1,4 +1,8 @@
-"""NATS for the benchmark `fan-out`. An account exports a subject to accounts with a stream each. Further servers are its leaf nodes."""
+"""NATS for the benchmark `fan-out`. Further servers are leaf nodes of the first.
+
+Beside a retained bus, one stream has a durable consumer for each subscriber, and a leaf node has a mirror of it. Beside a classic bus,
+an account exports a subject to accounts with a stream each.
+"""
 
 import functools
 import json
@@ -28,7 +32,8 @@ def page(ports: Ports, path: str) -> Any:
 
 def count_copies(sites: list[Ports]) -> int:
     accounts = [one for ports in sites for one in page(ports, "jsz?accounts=true&streams=true&limit=10000")["account_details"]]
-    return sum(stream["state"]["last_seq"] for one in accounts if one["name"] != PUBLISHER for stream in one.get("stream_detail", []))
+    streams = [stream["state"] for one in accounts for stream in one.get("stream_detail", [])]
+    return sum(stream["last_seq"] * stream["consumer_count"] for stream in streams)
 
 
 def start_nats(servers: Servers, program: str, layout: Layout, syncs: bool) -> Scene:
@@ -37,11 +42,12 @@ def start_nats(servers: Servers, program: str, layout: Layout, syncs: bool) -> S
     sites = list(ports.values())
     hub = sites[0]
     users = [subscriber_account(number) for number in range(layout.subscribers)]
+    is_log = layout.bus == "retained"
     make_certificates(folder, "bench/nats=*")
     files = {"cert_file": f"{folder}/nats.pem", "key_file": f"{folder}/nats.key", "ca_file": f"{folder}/ca.pem"}
     imports = [{"stream": {"account": PUBLISHER, "subject": "bench"}}]
     for site, name in enumerate(ports):
-        accounts = {user: account(user, imports=imports) for number, user in enumerate(users) if layout.site_of(number) == site}
+        accounts = {user: account(user, imports=imports) for number, user in enumerate(users) if layout.site_of(number) == site and not is_log}
         # The certificate names a node, not a host.
         remote = {"url": f"tls://{PUBLISHER}:{PUBLISHER}@127.0.0.1:{hub.leaves}", "account": PUBLISHER, "tls": files | {"insecure": True}}
         servers.start(name, [program, "-c"], {
@@ -57,15 +63,20 @@ def start_nats(servers: Servers, program: str, layout: Layout, syncs: bool) -> S
         servers.wait_until(lambda: call_jetstream(site.clients, subject, request, folder / "ca.pem", user))
 
     # Only a stream of its own account can acknowledge to the publisher. Without consumers, this one stores nothing.
-    create(hub, PUBLISHER, "STREAM.CREATE.bench", {"name": "bench", "storage": "file", "retention": "interest"})
+    stream = {"name": "bench", "storage": "file"}
+    create(hub, PUBLISHER, "STREAM.CREATE.bench", stream | {"retention": "limits" if is_log else "interest"})
+    for leaf in sites[1:] if is_log else []:
+        create(leaf, PUBLISHER, "STREAM.CREATE.bench", stream | {"mirror": {"name": "bench", "external": {"api": f"$JS.{next(iter(ports))}.API"}}})
     subscribers: list[Subscriber] = []
-    for number, user in enumerate(users):
+    for number, user in enumerate([PUBLISHER] * len(users) if is_log else users):
         home = sites[layout.site_of(number)]
         consumer = {"durable_name": f"q{number}", "ack_policy": "explicit", "max_ack_pending": 5000}
-        create(home, user, "STREAM.CREATE.bench", {"name": "bench", "storage": "file", "retention": "workqueue", "no_ack": True})
+        if not is_log:
+            create(home, user, "STREAM.CREATE.bench", stream | {"retention": "workqueue", "no_ack": True})
         create(home, user, f"CONSUMER.CREATE.bench.q{number}", {"stream_name": "bench", "config": consumer})
         subscribers.append(Subscriber(home.clients, 1, user, user, user))
-    servers.wait_until(lambda: sum("bench" in leaf.get("subscriptions_list", []) for leaf in page(hub, "leafz?subs=true")["leafs"]) == layout.sites - 1 or layout.sites == 1)
+    if layout.sites > 1 and not is_log:
+        servers.wait_until(lambda: sum("bench" in leaf.get("subscriptions_list", []) for leaf in page(hub, "leafz?subs=true")["leafs"]) == layout.sites - 1)
     servers.port = hub.clients
     servers.protocol = "nats"
     return Scene(subscribers, [hub.leaves] if layout.sites > 1 else [], lambda: count_copies(sites))

@@ -11,11 +11,13 @@ from typing import NamedTuple
 
 from end_to_end_servers import Servers
 
+BUSES: list[str] = ["retained", "classic"]
 PLACES: list[str] = ["same-cell", "other-cell", "edges"]
 ENDED_THREADS: str = "ended threads"
 
 
 class Layout(NamedTuple):
+    bus: str
     place: str
     subscribers: int
     # Whether the central rules send to the queues, instead of the subscribers' buses.
