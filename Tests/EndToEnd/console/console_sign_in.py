@@ -27,7 +27,7 @@ openssl(
 )
 with Path(harness.WORK, "provider.log").open("w") as log:
     provider = subprocess.Popen(
-        [sys.argv[1], Path(__file__).with_name("oidc_provider.py"), authority, key], stdout=subprocess.PIPE, stderr=log, text=True
+        [sys.argv[1], Path(__file__).parents[1] / "lib/oidc_provider.py", authority, key], stdout=subprocess.PIPE, stderr=log, text=True
     )
 atexit.register(provider.kill)
 HOST = f"127.0.0.1:{int(provider.stdout.readline())}"

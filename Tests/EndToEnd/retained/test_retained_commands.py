@@ -140,7 +140,7 @@ def test_names_find_either_kind_and_a_webhook_gets_single_events():
 
 def test_a_grant_includes_only_some_events_and_fields(cluster):
     team, owner = Tenant(cluster[0], A), Tenant(cluster[1], B)
-    bus = result(owner, "bus", "create", "orders")["bus"]
+    bus = result(owner, "bus", "create", "orders", "--retention", "default")["bus"]
     allow = ("subscription", "allow", "orders", "--account", A)
 
     def limits():
