@@ -191,6 +191,9 @@ private struct TenantMap {
             return bus == nil && name.region == access.call.region && access.shows(name, through: "busbar:GetMap")
         }
         guard ARN(problem.rule)?.region == access.call.region else { return false }
+        if SubscriberARN(problem.rule) != nil {
+            return bus == nil && access.allows("events:DescribeSubscriber", on: access.resource(problem.rule))
+        }
         guard let place = BusAddress.rule(arn: problem.rule)?.bus else {
             return bus == nil && access.allows("scheduler:ListSchedules", on: access.call.anyResource)
         }

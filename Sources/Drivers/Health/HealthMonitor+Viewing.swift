@@ -111,7 +111,7 @@ extension HealthMonitor {
         var counts: [BusAddress: UInt64] = [:]
         for entry in accounts.values.lazy.flatMap(\.entries) where entry.condition.outage?.isPaused == true {
             for key in entry.revisions where !router.targets.isRulePaused(key) {
-                if let bus = state.revision(key)?.bus { counts[bus, default: 0] += backlog(of: key) }
+                if let bus = state.revision(key)?.book { counts[bus, default: 0] += backlog(of: key) }
             }
         }
         return counts

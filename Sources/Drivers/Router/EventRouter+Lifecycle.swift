@@ -124,7 +124,7 @@ extension EventRouter {
     private func noteRecovered(_ target: UInt64, _ count: UInt64) {
         // Preparing the target lets ``retryForwards(to:)`` find it when the cell that hosts its bus is reachable again.
         guard let revision = targets.target(target)?.target.revision else { return }
-        context.books[revision.bus, default: BusBook()].recovered += count
+        context.books[revision.book, default: BusBook()].recovered += count
     }
 
     /// Ends waiting receives and starts no further attempts. Waiting deliveries stay in the store.

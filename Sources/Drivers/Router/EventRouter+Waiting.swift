@@ -52,7 +52,7 @@ extension EventRouter {
     private func add(_ target: UInt64, to sum: inout WaitingBytes) {
         let size = targets.delivery.backlog(of: target)
         guard size != .zero, !context.duplicates.keys.contains(target) else { return }
-        if let bus = catalog.state.revision(target)?.bus { sum.byBus[bus, default: 0] += size.bytes }
+        if let bus = catalog.state.revision(target)?.book { sum.byBus[bus, default: 0] += size.bytes }
         let others = targets.others(beside: target)
         sum.fullest = max(sum.fullest, targets.delivery.fullness(of: target, beside: others) ?? 0)
     }

@@ -132,7 +132,8 @@ import Testing
         _ = try scene.result { scene.subscribers.delete(arn, completion: $0) }.get()
         scene.wait(600)
         #expect(try scene.parked() == 0 && scene.script.delivered == [])
-        #expect(scene.node.book(scene.node.bus(of: RouterScene.b)).kept == 1)
+        let books = scene.node.router.books.filter { $0.key.account == RouterScene.b }
+        #expect(books.map { "\($0.key.name) \($0.value.kept) \($0.value.waiting)" } == ["(subscribers) 1 0"])
     }
 
     @Test(arguments: ["running", "stopped", "changed", "restarted"], [true, false])

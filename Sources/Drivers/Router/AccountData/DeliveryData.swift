@@ -140,7 +140,7 @@ final class DeliveryData: DurableService {
                     return delivery
                 }
                 move.totals.deliveries += UInt64(parked.count)
-                if let bus = context.catalog.state.revision(target)?.bus {
+                if let bus = context.catalog.state.revision(target)?.book {
                     context.books[bus, default: BusBook()].recovered += UInt64(parked.count)
                 }
                 dispatcher.delivery.adopt(parked)

@@ -213,7 +213,7 @@ final class RemoteBusTarget: TargetKind {
             context.notice(.loop(bus: arn, hops: event.hops + [target.revision.bus.arn]))
             return failure
         case .denied(let failure):
-            if !failure.isRetryable { context.books[target.revision.bus, default: BusBook()].denied += 1 }
+            if !failure.isRetryable { context.books[target.revision.book, default: BusBook()].denied += 1 }
             context.notice(.denied(bus: arn, reason: failure.message.withoutQuotes))
             return failure
         }

@@ -112,6 +112,11 @@ extension TargetRevision {
     /// The subscriber that has this target; nil for the target of anything else.
     package var subscriber: SubscriberARN? { subscriberPath == nil ? nil : SubscriberARN(ruleARN) }
 
+    /// Where its deliveries are counted. Those of subscribers have a book for each account and region, under a name that no bus can have.
+    package var book: BusAddress {
+        subscriberPath == nil ? bus : BusAddress(region: bus.region, account: bus.account, name: "(subscribers)")
+    }
+
     /// The bus that the subscriber reads.
     package var subscribedBus: RetainedBusARN? { subscriberSettings["Bus"]?.string.flatMap { RetainedBusARN($0) } }
 

@@ -9,7 +9,7 @@ extension TargetDispatcher {
     package func record(_ fact: DeliveryFact, target: UInt64) {
         let fact = redacted(fact, of: target)
         guard let revision = context.catalog.state.revision(target) else { return recordOrphan(fact, target) }
-        let bus = revision.bus
+        let bus = revision.book
         let arn = revision.target.arn
         context.metrics.record(fact, of: target, revision)
         if revision.target.orderBy != nil { noteGaps(in: fact, of: target) }

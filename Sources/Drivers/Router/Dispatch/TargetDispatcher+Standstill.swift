@@ -49,7 +49,7 @@ extension TargetDispatcher {
         let state: CatalogState = context.catalog.state
         var counts: [BusAddress: UInt64] = [:]
         for key in state.index.revisions(of: account) where isRulePaused(key) {
-            if let bus = state.revision(key)?.bus { counts[bus, default: 0] += delivery.backlog(of: key).count }
+            if let bus = state.revision(key)?.book { counts[bus, default: 0] += delivery.backlog(of: key).count }
         }
         return counts
     }

@@ -90,7 +90,7 @@ extension TargetRedrive {
         {
             return refuse(text)
         }
-        return .success(.event(kept.event.encoded, target: key, bus: target.revision.bus))
+        return .success(.event(kept.event.encoded, target: key, bus: target.revision.book))
     }
 
     /// An owner may correct the account of its own target. The name of a subscription passes no letters on to its next holder.

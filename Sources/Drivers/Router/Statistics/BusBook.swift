@@ -9,7 +9,8 @@ public struct BusBook: Sendable, Equatable {
     public var unmatched: UInt64 = 0
     /// Matches of rules; an event counts once for each rule that it matches.
     public var triggeredRules: UInt64 = 0
-    /// Deliveries created: one per event, matching rule and target, and one per dead letter that is sent again.
+    /// Deliveries created: one per event, matching rule and target, and one per dead letter that is sent again. That of a subscriber
+    /// counts once its position passes the event.
     public var created: UInt64 = 0
     /// Deliveries that waited in the store at the start.
     public var recovered: UInt64 = 0
@@ -49,6 +50,9 @@ public struct BusBook: Sendable, Equatable {
     public var waiting: UInt64 {
         (created + recovered) &- (delivered + deadLettered + dropped + expired)
     }
+
+    /// ``waiting`` for those who add it up or show it: zero while more have ended than were counted.
+    package var backlog: UInt64 { UInt64(max(0, Int64(bitPattern: waiting))) }
 }
 
 /// Counters of a router that belong to no bus.

@@ -97,7 +97,7 @@ package struct MetricsPage {
         add("busbar_deliveries_kept_total", \.kept)
         add("busbar_events_denied_total", \.denied)
         add("busbar_events_duplicate_total", \.duplicates)
-        add("busbar_deliveries_waiting", \.waiting)
+        add("busbar_deliveries_waiting", \.backlog)
     }
 
     mutating func add(pausedDeliveries: [BusAddress: UInt64]) {

@@ -40,7 +40,7 @@ extension Workload {
         deadLettered = book.deadLettered
         lost = book.dropped + book.expired
         kept = book.kept
-        waiting = book.waiting
+        waiting = book.backlog
     }
 }
 

@@ -513,6 +513,9 @@ extension SubscriberPump: LogReader {
         guard let last = ranges.last else { return }
         for sequences in ranges { window.progress.finish(sequences) }
         count(passed: before, matched: open - window.count)
+        if host.isServing, let book = host.router.catalog.state.revision(refs[0].target)?.book {
+            host.router.context.books[book, default: BusBook()].created += UInt64(open - window.count)
+        }
         switch ending {
         case .settled:
             doubtfulVersion = nil
