@@ -14,7 +14,10 @@ extension Explainer {
     public func story(of id: String, completion: @escaping (EventStory) -> Void) {
         LocalStory.collect(id.lowercased(), for: router.operatorViewer, in: router, work: .ownerless) {
             [self] local in
-            HopFollower(explainer: self, budget: .whole, audience: []).complete(local) { story, _ in completion(story) }
+            let follower: HopFollower = HopFollower(explainer: self, budget: .whole, audience: [])
+            local.addingPending(of: nil, in: router, where: { _ in true }) { all in
+                follower.complete(all) { story, _ in completion(story) }
+            }
         }
     }
 }

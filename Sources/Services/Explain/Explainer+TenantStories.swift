@@ -41,12 +41,14 @@ extension Explainer {
         LocalStory.collect(id.lowercased(), within: scope, for: reader.viewer, in: router, work: work) { [self] local in
             var follower = HopFollower(explainer: self, budget: .whole, audience: audience, shows: reader.sees)
             follower.suggests = { $0.account == reader.account && reader.sees($0.arn) }
-            follower.complete(local) { story, _ in
-                var story = story
-                for (index, arrival) in story.arrivals.enumerated() {
-                    story.arrivals[index].sender = reader.name(ofSender: arrival.sender)
+            local.addingPending(of: reader.account, in: router, where: reader.sees) { [follower] all in
+                follower.complete(all) { story, _ in
+                    var story = story
+                    for (index, arrival) in story.arrivals.enumerated() {
+                        story.arrivals[index].sender = reader.name(ofSender: arrival.sender)
+                    }
+                    completion(story)
                 }
-                completion(story)
             }
         }
     }

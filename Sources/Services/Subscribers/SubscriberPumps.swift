@@ -16,6 +16,9 @@ final class SubscriberPumps: DurableService {
     private static let askingInterval: Duration = .seconds(120)
     /// How long a wait lasts before it is a failure.
     private static let grace: Duration = .seconds(10)
+    /// For how many subscribers, and how long, their buses are asked about one event. Each searches its log.
+    private static let mostQuestions: Int = 16
+    private static let patience: Duration = .seconds(2)
 
     let name: String = "subscriber-pumps"
     let host: PumpHost
@@ -39,6 +42,11 @@ final class SubscriberPumps: DurableService {
         host.router.context.subscribers.standing = { [weak self] arn in
             guard let self, let pump = SubscriberARN(arn).flatMap({ self[$0] }) else { return nil }
             return standing(of: pump, status(of: pump))
+        }
+        host.router.context.subscribers.hold = { [weak self] arn in self?[arn].flatMap { self?.hold(of: $0) } }
+        host.router.context.subscribers.findPending = { [weak self] id, account, isWanted, then in
+            guard let self else { return then(PendingEvent()) }
+            findPending(id, of: account, where: isWanted, then: then)
         }
         host.router.metrics.backlogSources.append { [weak self] sample, then in
             guard let self else { return then() }
@@ -105,6 +113,59 @@ final class SubscriberPumps: DurableService {
         if !host.isActive(pump.account) { return .accountPaused }
         if let refusal = pump.owner.refusal { return .owner(refusal) }
         return pump.isFull ? .accountFull : pump.outage?.failure.map(SubscriberStatus.Wait.target)
+    }
+
+    private func hold(of pump: SubscriberPump) -> SubscriberHold? {
+        switch wait(of: pump) {
+        case nil, .ended: nil
+        case .stopped: .stopped
+        case .revoked: .reading("The owner of the bus has revoked the subscriber.")
+        case .accountPaused: .reading("The account is moving or suspended.")
+        case .accountFull: .reading("The storage of the account is full.")
+        case .owner(let refusal): .reading(refusal.message)
+        case .target(let failure): .target(failure)
+        }
+    }
+
+    private func findPending(
+        _ id: String,
+        of account: AccountID?,
+        where isWanted: (SubscriberARN) -> Bool,
+        then: @escaping (PendingEvent) -> Void
+    ) {
+        let accounts: [AccountID] = account.map { [$0] } ?? Set(pumps.keys.map { $0.account }).sorted()
+        let behind: [SubscriberPump] = accounts.flatMap { pumps(of: $0) }.filter { pump in
+            let wait: SubscriberStatus.Wait? = wait(of: pump)
+            guard wait != .revoked, wait != .ended else { return false }
+            return wait != nil || pump.outage != nil || pump.progress.position.next < pump.owner.head
+        }
+        var found: PendingEvent = PendingEvent()
+        let wanted: [SubscriberPump] = behind.filter { isWanted($0.record.arn) }
+        found.unknown = wanted.count
+        var open: Int = min(wanted.count, Self.mostQuestions)
+        guard open > 0 else { return then(found) }
+        let timer: TimerToken = host.clock.schedule(after: Self.patience, for: host.clock.turns.owner) {
+            open = 0
+            then(found)
+        }
+        for pump in wanted.prefix(Self.mostQuestions) {
+            host.feed.perform(.explain(id), on: pump.record.link) { [host] result in
+                guard open > 0, host.isServing else { return }
+                open -= 1
+                if case .success(let status) = result {
+                    found.unknown -= 1
+                    for verdict in status.verdicts
+                    where verdict.reasons.isEmpty && !pump.progress.contains(verdict.sequence) {
+                        if let end = pump.record.end, verdict.time >= end { continue }
+                        let record: SubscriberRecord = pump.record
+                        found.readers.append((record.arn, record.bus.description, record.targetARN, verdict.time))
+                    }
+                }
+                guard open == 0 else { return }
+                host.clock.cancel(timer)
+                then(found)
+            }
+        }
     }
 
     private func standing(of pump: SubscriberPump, _ status: SubscriberStatus) -> SubscriberStanding {

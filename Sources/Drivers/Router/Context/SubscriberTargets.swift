@@ -13,10 +13,34 @@ package final class SubscriberTargets {
     package var position: ([DeliveryAttempt]) -> QueueSend.Row? = { _ in nil }
     /// How the subscriber with an ARN does; nil if there is none.
     package var standing: (String) -> SubscriberStanding? = { _ in nil }
+    /// What keeps a subscriber at its position; nil if nothing does.
+    package var hold: (SubscriberARN) -> SubscriberHold? = { _ in nil }
+    /// Asks the buses of those subscribers that are behind, in one account or in all, for an event that they have yet to deliver.
+    package var findPending:
+        (_ id: String, AccountID?, _ isWanted: (SubscriberARN) -> Bool, _ then: @escaping (PendingEvent) -> Void) ->
+            Void = { _, _, _, then in then(PendingEvent()) }
     /// The broken fields of a subscriber with an ARN, as the owner of its bus knows them.
     package var brokenFields: (_ subscriber: String, _ owner: AccountID) -> [BrokenField] = { _, _ in [] }
     /// False only if an active account of this cell certainly has no such subscriber on a bus.
     package var mayExist: (SubscriberARN, RetainedBusARN) -> Bool = { _, _ in true }
+}
+
+/// Why the position of a subscriber does not advance.
+package enum SubscriberHold {
+    case stopped
+    /// It cannot read its bus, for this reason.
+    case reading(String)
+    case target(DeliveryFailure)
+}
+
+/// The subscribers whose filters match an event, and whose positions have not passed it.
+package struct PendingEvent {
+    /// With the time at which the bus took the event, by the wall clock.
+    package var readers: [(subscriber: SubscriberARN, bus: String, target: String, time: Timestamp)] = []
+    /// The subscribers that are behind, and for which the answer is missing.
+    package var unknown: Int = 0
+
+    package init() {}
 }
 
 /// What the health record of a subscriber needs to know of its position.

@@ -70,7 +70,7 @@ struct HopFollower {
             suggests: suggests ?? { _ in true }
         )
         let (cause, finding) = search.find()
-        story.cause = cause
+        story.cause = (cause.kind == .underWay ? SubscriberWait.cause(in: story.arrivals) : nil) ?? cause
         completion(story, finding)
     }
 

@@ -114,6 +114,8 @@ public struct EventStory: Sendable, Equatable {
         var waitsForNode: Bool = false
         /// Whether it waits because its destination, or the connection of that, is paused.
         var isPaused: Bool = false
+        /// Set if it waits for its subscriber, and not for the target.
+        var subscriberWait: SubscriberWait?
         /// Why the dead-letter queue takes nothing, if its account is suspended.
         var letterObstacle: String?
         /// For an ordered rule, the id of the earlier event of the same key for which the delivery waits.

@@ -272,6 +272,10 @@ extension StoryWriter {
         } else if !consumed.isEmpty {
             // Only a dead-letter queue gets the message of a delivery that the target did not take.
             part.outcome = .deadLettered
+        } else if let subscriber = revision?.subscriber, router.targets.isRulePaused(key),
+            !router.targets.delivery.isDrained(key)
+        {
+            part.wait(for: subscriber, in: router, viewer: viewer)
         } else if !router.targets.delivery.isDrained(key) {
             part.outcome = .waiting
             part.next = facts.due[delivery]
@@ -285,7 +289,7 @@ extension StoryWriter {
                 part.next = nil
             } else if let fault = router.targets.keyPause(of: key) {
                 (part.code, part.message) = (fault.code, fault.detail)
-            } else if let revision, let reason = pause(of: revision) {
+            } else if let revision, let reason = router.pause(of: revision) {
                 (part.code, part.message, part.isPaused, part.next) = (DeliveryFailure.pauseCode, reason, true, nil)
             } else if let last = router.history?.failures[key], part.code.isEmpty || last.isNodeProblem {
                 // It is about another event, which may be from another sender.
@@ -296,8 +300,8 @@ extension StoryWriter {
                     "last trouble of the target, at \(EventStory.text(last.at)): \(last.code): \(message)"
                 )
             }
-        } else if let subscriber = SubscriberARN(place?.rule ?? "") {
-            if waitsInLog(delivery, for: subscriber) { part.outcome = .waiting }
+        } else if let subscriber = SubscriberARN(place?.rule ?? revision?.ruleARN ?? "") {
+            if waitsInLog(delivery, for: subscriber) { part.wait(for: subscriber, in: router, viewer: viewer) }
         } else if !part.attempts.isEmpty {
             part.outcome = .dropped
             part.notes.append(EventStory.TargetPart.presumedExpiry)
@@ -306,28 +310,33 @@ extension StoryWriter {
         return part
     }
 
-    /// Whether a subscriber will read an event again whose attempt has failed without an end.
+    /// Whether a subscriber will read an event again whose delivery has no end.
     private func waitsInLog(_ delivery: HistoryFact.Delivery, for subscriber: SubscriberARN) -> Bool {
         // The history keeps failures longer than the readings that followed them.
         guard facts.events.contains(where: { $0.sequence == delivery.sequence }) else { return false }
-        let present: TargetRevision? = state.revision(
-            ofSubscriber: subscriber.name,
-            region: subscriber.region,
-            account: subscriber.account
-        )
-        return present?.ruleARN == subscriber.description
+        // Without an attempt, a subscriber at the head has skipped the event, or the history has lost the outcome.
+        let isBehind: Bool = router.context.subscribers.standing(subscriber.description)?.lag != 0
+        return router.revision(of: subscriber) != nil && (isBehind || facts.attempts[delivery] != nil)
     }
+}
 
+extension EventRouter {
     /// Why a destination is paused. The history cannot tell, because waiting deliveries may have no attempt.
-    private func pause(of revision: TargetRevision) -> String? {
-        if router.targets.isRulePaused(revision.target.key) { return RulePause.reason }
+    func pause(of revision: TargetRevision) -> String? {
+        if targets.isRulePaused(revision.target.key) { return RulePause.reason }
         // A function rests too, while its workers are busy.
         guard ARN(revision.target.arn)?.service == "events" else { return nil }
-        let kind = router.targets.kinds.prepare(revision)
+        let kind = targets.kinds.prepare(revision)
         guard kind.isResting, case .waiting(let reasons) = kind.foresee(ForeseenEvent(envelope: [], hops: [])) else {
             return nil
         }
         return reasons.first
+    }
+
+    /// The present revision of a subscriber; nil if it is deleted, or has never run.
+    func revision(of subscriber: SubscriberARN) -> TargetRevision? {
+        catalog.state.revision(ofSubscriber: subscriber.name, region: subscriber.region, account: subscriber.account)
+            .flatMap { $0.ruleARN == subscriber.description ? $0 : nil }
     }
 }
 
