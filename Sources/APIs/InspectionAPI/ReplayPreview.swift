@@ -34,7 +34,8 @@ struct ReplayPreview {
         if let name { return try follow(name, request, respond: respond) }
         let known: [String] = service.router.catalog.state.ruleNames(on: archive.bus)
         if let unknown = Set(rules).subtracting(known).min() {
-            throw AWSError(.resourceNotFound, "Rule \(unknown) does not exist on EventBus \(archive.bus.name).")
+            let hint: String = Suggestion.closest(to: unknown, among: known).map { " Did you mean \($0)?" } ?? ""
+            throw AWSError(.resourceNotFound, "Rule \(unknown) does not exist on EventBus \(archive.bus.name).\(hint)")
         }
         // StartReplay takes whole seconds too.
         let (start, end): (Int64, Int64) = ((from?.seconds ?? 0) * 1_000, (before?.seconds ?? 0) * 1_000)

@@ -66,7 +66,8 @@ struct ReplayCommand: SharedCommand {
         progress?.end()
         var result: JSONObject = view.json
         for field in ["path", "isOver"] { result[field] = nil }
-        CommandOutput.show(result, as: ReplayProgress.result(view), isJSON: json)
+        let ending: [String] = dryRun ? ["This was a dry run. Nothing was sent."] : []
+        CommandOutput.show(result, as: ReplayProgress.result(view) + ending, isJSON: json)
         guard view.state == "COMPLETED" else { throw ExitCode(1) }
     }
 

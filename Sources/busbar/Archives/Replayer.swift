@@ -79,6 +79,10 @@ struct TenantReplayer: Replayer {
                 _ = try events.call("DescribeRule", ["Name": .string(rule), "EventBusName": .string(bus.arn)])
             } catch let failure as SignedCalls.Failure where failure.isUnavailable {
                 StandardStreams.say("You may not check that the rule \(rule) exists.")
+            } catch var failure as SignedCalls.Failure where failure.isMissing {
+                let near: String? = Suggestion.closest(to: rule, among: ruleNames(on: bus))
+                failure.advice += near.map { ["Did you mean \($0)?"] } ?? []
+                throw failure
             }
         }
         let time: String = CivilTime(.system).iso8601.filter { $0.isLetter || $0.isNumber }
@@ -91,6 +95,19 @@ struct TenantReplayer: Replayer {
         ]
         _ = try events.call("StartReplay", request)
         return try describe(replay)
+    }
+
+    /// They only add to an error, so what cannot be listed is left out.
+    private mutating func ruleNames(on bus: BusAddress) -> [String] {
+        var names: [String] = []
+        var input: JSONObject = ["EventBusName": .string(bus.arn)]
+        repeat {
+            let page: JSONObject
+            do { page = try events.call("ListRules", input) } catch { break }
+            names += (page["Rules"]?.array ?? []).compactMap { $0.object?["Name"]?.string }
+            input["NextToken"] = page["NextToken"]
+        } while input["NextToken"] != nil
+        return names
     }
 
     private func ruleName(_ text: String, on bus: BusAddress) throws -> String {

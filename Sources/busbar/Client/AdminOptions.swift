@@ -11,8 +11,8 @@ struct AdminOptions: ParsableArguments, NodeOptions {
 
     @Option(
         help: """
-            The node's admin address; by default the one in --config, BUSBAR_ADMIN, a development node at \
-            http://127.0.0.1:8080, or the node that is configured on this machine.
+            The node's admin address; by default the one in --config, BUSBAR_ADMIN, the one in BUSBAR_CONFIG, a \
+            development node at http://127.0.0.1:8080, or the node that is configured on this machine.
             """
     )
     var admin: String?
@@ -24,6 +24,10 @@ struct AdminOptions: ParsableArguments, NodeOptions {
 
     /// Whether an option names the node, or an operator's credentials.
     var isGiven: Bool { (admin ?? config ?? credentials.tokenFile.first ?? credentials.cert ?? credentials.key) != nil }
+
+    private static var namedFile: String? {
+        ProcessInfo.processInfo.environment["BUSBAR_CONFIG"].flatMap { $0.isEmpty ? nil : $0 }
+    }
 
     static var isDevelopmentPortOpen: Bool {
         do { return try AdminClient(development).isListening } catch { preconditionFailure("\(error)") }
@@ -41,7 +45,7 @@ struct AdminOptions: ParsableArguments, NodeOptions {
             let group = try LocalGroup.find(credentials, awaitsLeader: awaitsLeader)
         else { return nil }
         // A command that is meant for a running development node must not reach the group.
-        guard Self.isDevelopmentPortOpen else { return group }
+        guard Self.namedFile == nil, Self.isDevelopmentPortOpen else { return group }
         let isOwn: Bool = try group.cells.contains {
             try LocalNode(file: $0.file).apiPorts.contains(Self.developmentPort)
         }
@@ -66,8 +70,10 @@ struct AdminOptions: ParsableArguments, NodeOptions {
 
     private func findNode() throws -> AdminClient {
         if let group = try group() { throw group.choice() }
-        let node = try config.map { try LocalNode(file: $0) }
-        if let url = admin ?? node?.url ?? ProcessInfo.processInfo.environment["BUSBAR_ADMIN"] {
+        let variable: String? = ProcessInfo.processInfo.environment["BUSBAR_ADMIN"]
+        let file: String? = config ?? (admin == nil && variable == nil ? Self.namedFile : nil)
+        let node = try file.map { try LocalNode(file: $0) }
+        if let url = admin ?? node?.url ?? variable {
             return try credentials.client(url, node: node)
         }
         guard node == nil else { throw ValidationError("admin.port is 0 in this file: name the address with --admin.") }

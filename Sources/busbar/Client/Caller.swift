@@ -25,8 +25,9 @@ enum Caller: Sendable {
             if has(["BUSBAR_ADMIN", "BUSBAR_CONFIG"]) || hasLocalNode { return .operator }
             if has(Self.endpointVariables) { return .tenant }
             let namesKey: Bool = has(Self.keyVariables)
-            let namesNode: Bool = hasProfileWithEndpoint
-            if namesKey, namesNode { return .tenant }
+            let problem: String? = settingsProblem
+            let namesNode: Bool = problem == nil
+            if namesKey, namesNode || problem?.hasPrefix("The config profile (") == true { return .tenant }
             // Either alone may be meant for AWS or for another tool.
             return (namesKey || namesNode) && !hasDevelopmentNode() ? .tenant : .operator
         }
@@ -47,11 +48,13 @@ enum Caller: Sendable {
             }
         }
 
-        private var hasProfileWithEndpoint: Bool {
+        /// Nil for a profile with an endpoint. A command that is run as a tenant meets the problem again, and reports it.
+        private var settingsProblem: String? {
             let choice: AWSSettings.Choice = AWSSettings.Choice(region: "us-east-1")
-            // A command that is run as a tenant meets the error again, and reports it.
-            do { _ = try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE") } catch { return false }
-            return true
+            do { _ = try AWSSettings(choice, environment: environment, service: "EVENTBRIDGE") } catch {
+                return "\(error)"
+            }
+            return nil
         }
     }
 

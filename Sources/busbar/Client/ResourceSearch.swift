@@ -22,8 +22,7 @@ struct ResourceSearch {
             return switch self {
             case .subscription: "busbar subscription show \(name)"
             case .source: "busbar source show \(name)"
-            case .destination: "busbar destination show \(name)"
-            case .webhook: "\(aws) describe-api-destination --name \(name)"
+            case .destination, .webhook: "busbar destination show \(name)"
             case .connection: "\(aws) describe-connection --name \(name)"
             case .archive: "\(aws) describe-archive --archive-name \(name)"
             case .retainedBus: "busbar bus show \(name)"

@@ -112,9 +112,10 @@ struct SignedCalls {
         try all("ListRoleBindings", "bindings").compactMap { $0["rule"]?.string }
     }
 
-    private mutating func all(_ operation: String, _ field: String) throws -> [JSONObject] {
+    /// The items of all pages of an operation of the inspection API.
+    mutating func all(_ operation: String, _ field: String, _ fields: JSONObject = [:]) throws -> [JSONObject] {
         var items: [JSONObject] = []
-        var input: JSONObject = [:]
+        var input: JSONObject = fields
         repeat {
             let page: JSONObject = try call(operation, input)
             items += (page[field]?.array ?? []).compactMap(\.object)

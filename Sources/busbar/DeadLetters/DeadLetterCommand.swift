@@ -149,7 +149,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
         )
 
         @Argument(
-            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+            help: "The dead-letter queue's name, ARN or URL, or the name of your subscription."
         )
         var queue: String
         @OptionGroup var choice: LetterOptions
@@ -174,31 +174,33 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let walk = try walk()
+            let places: LetterPlaces = try places()
             var left = limit
             var sum: LetterSum = LetterSum()
-            var cursor: JSONValue?
-            while left > 0 {
-                let page = try walk.page("peek", after: cursor, limit: min(left, 100))
-                for letter in (page["letters"]?.array ?? []).compactMap(\.object) {
-                    left -= 1
-                    if json {
-                        print(JSONValue.object(letter).text)
-                    } else {
-                        for line in Self.lines(letter, account: ARN(walk.queue)?.account) { print(line) }
+            for walk in places.walks {
+                var cursor: JSONValue?
+                while left > 0 {
+                    let page = try walk.page("peek", after: cursor, limit: min(left, 100))
+                    for letter in (page["letters"]?.array ?? []).compactMap(\.object) {
+                        left -= 1
+                        if json {
+                            print(JSONValue.object(letter).text)
+                        } else {
+                            for line in Self.lines(letter, account: ARN(walk.queue)?.account) { print(line) }
+                        }
                     }
+                    sum.add(page)
+                    cursor = page["cursor"]
+                    if page["isLast"]?.bool != false { break }
                 }
-                sum.add(page)
-                cursor = page["cursor"]
-                if page["isLast"]?.bool != false { break }
             }
             for line in sum.withheldLines { StandardStreams.say("not shown: \(line)") }
             if left > 0 { try choice.requireIDs(in: sum) }
             guard left == limit, sum.withheld == 0 else { return }
-            try walk.warnOfAbsentReason()
+            try places.warnOfAbsentReason()
             guard !json else { return }
             print("There are no such letters.")
-            tell(walk.lines(onOthers: sum.others))
+            tell(places.lines(onOthers: sum.others))
         }
 
         static func lines(_ letter: JSONObject, account: String?) -> [String] {
@@ -231,7 +233,7 @@ struct DeadLetterCommand: AsyncParsableCommand {
             )
         )
 
-        @Argument(help: "The dead-letter queue: its name, ARN or URL.")
+        @Argument(help: "The dead-letter queue's name, ARN or URL, or the name of your subscription.")
         var queue: String
         @OptionGroup var choice: LetterOptions
         @Flag(help: "Do not ask.")
@@ -254,14 +256,18 @@ struct DeadLetterCommand: AsyncParsableCommand {
         }
 
         func run() async throws {
-            let walk = try walk()
-            let sum = try walk.sum("count")
-            let account = ARN(walk.queue)?.account
+            var places: LetterPlaces = try places()
+            if places.walks.count > 1, LetterClient.isRule(places.first.queue) {
+                CommandOutput.note("The letters at the owner of the bus stay. Only it can purge them.")
+                places.walks.removeFirst()
+            }
+            let sum = try places.sum("count")
+            let account = places.account
             guard sum.free > 0 else {
-                try walk.warnOfAbsentReason()
+                try places.warnOfAbsentReason()
                 if sum.withheld == 0 { try choice.requireIDs(in: sum) }
                 tell([sum.withheldLines.first.map { "left: \($0)" } ?? "There are no such letters."])
-                report(["removed": 0, "left": .array(sum.withheldLines.map(JSONValue.string))], of: walk)
+                report(["removed": 0, "left": .array(sum.withheldLines.map(JSONValue.string))], of: places)
                 return try choice.requireIDs(in: sum)
             }
             tell(sum.lines(account: account, now: .system))
@@ -273,11 +279,11 @@ struct DeadLetterCommand: AsyncParsableCommand {
                 fflush(nil)
                 guard ["y", "yes"].contains(readLine()?.lowercased()) else { return print("Nothing was removed.") }
             }
-            var run = LetterRun(walk, total: sum.free)
+            var run = LetterRun(places, total: sum.free)
             try await run.go("purge", showsProgress: !json)
             let left: [String] = run.sum.obstacles(account: account)
             tell(["\(ShortText.count(run.done, "letter")) removed."] + left.map { "left: \($0)" })
-            report(["removed": .integer(run.done), "left": .array(left.map(JSONValue.string))], of: walk)
+            report(["removed": .integer(run.done), "left": .array(left.map(JSONValue.string))], of: places)
             try choice.requireIDs(in: sum)
         }
     }

@@ -37,17 +37,21 @@ enum LetterClient {
         }
     }
 
-    /// The rule of the caller's subscription to a classic bus; nil if it has none of that name, or a queue has the name.
-    func subscription(named name: String, unlessIn listed: LetterQueues) throws -> String? {
-        let queues: [String] = listed.queues.map(\.queue) + listed.remoteQueues
-        guard case .tenant(var calls) = self, !name.contains(":"), !queues.contains(where: TypedQueue(name).mayBe)
-        else { return nil }
-        let rules: [String]
-        do { rules = try calls.boundRules() } catch let failure as SignedCalls.Failure where failure.isUnavailable {
-            return nil
+    /// The caller's subscriptions with a name or an ARN, or all. An operator has none.
+    func subscriptions(named name: String?) throws -> [JSONObject] {
+        guard case .tenant(var calls) = self else { return [] }
+        do {
+            return try calls.all("ListSubscriptions", "subscriptions", name.map { ["name": .string($0)] } ?? [:])
+        } catch let failure as SignedCalls.Failure where failure.isUnavailable {
+            // An older node, or a narrower policy, may still tell the rules on classic buses.
+            let rules: [String]
+            do { rules = try calls.boundRules() } catch let other as SignedCalls.Failure where other.isUnavailable {
+                return []
+            }
+            return rules.filter { name == nil || NameChoice.lastPart(of: $0) == name }.map {
+                ["arn": .string($0), "name": .string(NameChoice.lastPart(of: $0))]
+            }
         }
-        guard rules.map(NameChoice.lastPart).contains(name) else { return nil }
-        return try NameChoice.one("subscription", named: name, among: rules)
     }
 
     func send(_ body: LetterInput) throws -> JSONObject {

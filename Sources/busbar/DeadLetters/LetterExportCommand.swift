@@ -14,7 +14,7 @@ extension DeadLetterCommand {
         )
 
         @Argument(
-            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+            help: "The dead-letter queue's name, ARN or URL, or the name of your subscription."
         )
         var queue: String
         @Argument(help: "The new file.")
@@ -37,20 +37,20 @@ extension DeadLetterCommand {
 
         func run() async throws {
             try requireNewFile()
-            let walk: LetterWalk = try walk()
+            let places: LetterPlaces = try places()
             let partial: String = "\(file).\(getpid()).partial"
             let descriptor: Int32 = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
             guard descriptor >= 0 else { throw systemFailure }
             defer { unlink(partial) }
             let output: FileHandle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-            let count: Int = try write(walk, to: output)
-            if count == 0 { try walk.warnOfAbsentReason() }
+            let count: Int = try write(places, to: output)
+            if count == 0 { try places.warnOfAbsentReason() }
             try output.synchronize()
             try requireNewFile()
             guard rename(partial, file) == 0 else { throw systemFailure }
             try DurableFile.syncDirectory(of: file)
             tell(["\(ShortText.count(count, "letter")) written to \(file). Nothing was removed."])
-            report(["file": .string(file), "written": .integer(count)], of: walk)
+            report(["file": .string(file), "written": .integer(count)], of: places)
         }
 
         /// An earlier export may be the only copy of purged letters.
@@ -58,18 +58,20 @@ extension DeadLetterCommand {
             if access(file, F_OK) == 0 { throw failure("it exists already") }
         }
 
-        private func write(_ walk: LetterWalk, to output: FileHandle) throws -> Int {
+        private func write(_ places: LetterPlaces, to output: FileHandle) throws -> Int {
             var count: Int = 0
             var sum: LetterSum = LetterSum()
-            var page: JSONObject = [:]
-            repeat {
-                page = try walk.page("export", after: page["cursor"])
-                sum.add(page)
-                if let line = sum.withheldLines.first { throw failure("\(line). Select the others with --rule") }
-                let letters: [JSONValue] = page["letters"]?.array ?? []
-                try output.write(contentsOf: Data(letters.flatMap { $0.bytes + [0x0A] }))
-                count += letters.count
-            } while page["isLast"]?.bool == false
+            for walk in places.walks {
+                var page: JSONObject = [:]
+                repeat {
+                    page = try walk.page("export", after: page["cursor"])
+                    sum.add(page)
+                    if let line = sum.withheldLines.first { throw failure("\(line). Select the others with --rule") }
+                    let letters: [JSONValue] = page["letters"]?.array ?? []
+                    try output.write(contentsOf: Data(letters.flatMap { $0.bytes + [0x0A] }))
+                    count += letters.count
+                } while page["isLast"]?.bool == false
+            }
             try choice.requireIDs(in: sum)
             if sum.others > 0 {
                 StandardStreams.say("not exported: \(ShortText.count(sum.others, "message")) from elsewhere")

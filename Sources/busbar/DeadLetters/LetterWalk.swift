@@ -25,11 +25,9 @@ struct LetterWalk {
     static func isKept(_ queue: String) -> Bool { KeptOrigin(queueName: ARN(queue)?.resource ?? queue) != nil }
 
     /// Finds a dead-letter queue by its ARN or its URL, or by a name that only one has.
-    init(_ client: LetterClient, _ given: String, _ options: LetterOptions) throws {
+    init(_ client: LetterClient, _ name: String, _ options: LetterOptions, in listed: LetterQueues? = nil) throws {
         self.client = client
-        let listed: LetterQueues? = LetterClient.isRule(given) ? nil : try client.queues()
-        let name: String = try listed.flatMap { try client.subscription(named: given, unlessIn: $0) } ?? given
-        guard let answer = listed, !LetterClient.isRule(name) else {
+        guard !LetterClient.isRule(name) else {
             guard case .tenant = client else {
                 throw ValidationError("Name a rule only with --profile. Its letters are in kept:bus/NAME: see --rule.")
             }
@@ -39,7 +37,10 @@ struct LetterWalk {
             choice.end = try LetterWalk(client, queue: name, end: nil).page("count", after: nil)["end"]?.string
             return
         }
-        queue = try Self.queue(name, in: answer)
+        let answer: LetterQueues = try listed ?? client.queues()
+        queue = try Self.queue(name, in: answer) {
+            try client.subscriptions(named: nil).compactMap { $0["name"]?.string }
+        }
         choice = try options.input(now: .system)
         choice.end = answer.end
         choice.target = LetterFilter(options.target.map(arn(ifURL:)))
@@ -55,7 +56,9 @@ struct LetterWalk {
     }
 
     /// The ARN of the dead-letter queue with a name or a URL, in the node's list of them.
-    static func queue(_ name: String, in answer: LetterQueues) throws -> String {
+    static func queue(_ name: String, in answer: LetterQueues, subscriptions: () throws -> [String] = { [] }) throws
+        -> String
+    {
         // A cell can have more queues than the list. Another account may have one with the same name behind its end.
         if name.hasPrefix("arn:") { return name }
         if isKept(name) ? answer.isKeptCut : answer.isCut {
@@ -69,8 +72,9 @@ struct LetterWalk {
         guard let first = found.first else {
             if isKept(name) { return name }
             let names: [String] = (answer.queues + answer.keptQueues).compactMap { ARN($0.queue)?.resource }
-            if let near = names.first(where: { $0.hasSuffix("/\(name)") }) ?? Suggestion.closest(to: name, among: names)
-            {
+            let endings: [String] = ["/\(name)", "/\(ResourceSearch.inboxPrefix)\(name)"]
+            let kept: String? = names.first { queue in endings.contains { queue.hasSuffix($0) } }
+            if let near = try kept ?? Suggestion.closest(to: name, among: names + subscriptions()) {
                 throw ValidationError("There is no dead-letter queue \(name). Did you mean \(near)?")
             }
             let way = "`busbar dlq list` shows the dead-letter queues"
@@ -136,8 +140,8 @@ struct LetterWalk {
     }
 
     /// Adds up what all letters are, or the first ones of a very long queue.
-    func sum(_ action: String, most: Int = .max) throws -> LetterSum {
-        var sum = LetterSum()
+    func sum(_ action: String, most: Int = .max, addingTo former: LetterSum = LetterSum()) throws -> LetterSum {
+        var sum: LetterSum = former
         var cursor: JSONValue?
         while true {
             let page = try page(action, after: cursor)
@@ -162,7 +166,7 @@ struct LetterSum {
     private(set) var others = 0
     private(set) var withheld: Int = 0
     /// The IDs of the letters and events that a selection by ID has found, in lower case.
-    private(set) var found: Set<String> = []
+    var found: Set<String> = []
     /// The IDs of the letters that were shown.
     private(set) var shown: [String] = []
     /// Whether there are further letters.

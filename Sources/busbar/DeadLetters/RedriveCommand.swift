@@ -22,7 +22,7 @@ extension DeadLetterCommand {
         )
 
         @Argument(
-            help: "The dead-letter queue's name, ARN or URL, or the name or ARN of your subscription to a classic bus."
+            help: "The dead-letter queue's name, ARN or URL, or the name of your subscription."
         )
         var queue: String
         @OptionGroup var choice: LetterOptions
@@ -66,26 +66,30 @@ extension DeadLetterCommand {
         }
 
         func run() async throws {
-            var walk = try walk()
-            let peeked: LetterSum? = try walk.resolveEvents()
-            walk.choice.source = source
-            walk.choice.detailType = detailType
-            walk.choice.messageGroup = messageGroup
-            walk.choice.to = try to.map { try destination($0, walk) }
-            let account = ARN(walk.queue)?.account
-            let plan = try walk.sum("plan")
+            var places: LetterPlaces = try places()
+            var peeked: Set<String> = []
+            for (index, var walk) in places.walks.enumerated() {
+                peeked.formUnion(try walk.resolveEvents()?.found ?? [])
+                walk.choice.source = source
+                walk.choice.detailType = detailType
+                walk.choice.messageGroup = messageGroup
+                walk.choice.to = try to.map { try destination($0, walk) }
+                places.walks[index] = walk
+            }
+            let account = places.account
+            var plan = try places.sum("plan")
             guard plan.free + plan.held + plan.received + plan.withheld > 0 else {
-                try walk.warnOfAbsentReason()
+                try places.warnOfAbsentReason()
                 try choice.requireIDs(in: plan)
-                tell(["There are no such letters."] + walk.lines(onOthers: plan.others))
-                return report(result(planned: 0, sent: 0, left: []), of: walk)
+                tell(["There are no such letters."] + places.lines(onOthers: plan.others))
+                return report(result(planned: 0, sent: 0, left: []), of: places)
             }
             let place: String = to ?? (plan.free == 1 ? "its target again" : "their targets again")
             tell(plan.lines(account: account, now: .system))
             tell(["\(ShortText.count(plan.free, "letter")) \(dryRun ? "would go" : "will go") to \(place)."])
-            tell(walk.lines(onOthers: plan.others))
+            tell(places.lines(onOthers: plan.others))
             if dryRun, to != nil { tell(["Its policies, limits and rules are checked when the letters are sent."]) }
-            var run = LetterRun(walk, total: plan.free, rate: rate)
+            var run = LetterRun(places, total: plan.free, rate: rate)
             let sends: Bool = !dryRun && plan.free > 0
             if sends {
                 try await run.go(to == nil ? "redrive" : "send", showsProgress: !json)
@@ -93,8 +97,9 @@ extension DeadLetterCommand {
                 tell(["\(ShortText.count(run.done, "letter")) sent.\(advice)"])
             }
             let obstacles: [String] = (sends ? run.sum : plan).obstacles(account: account)
-            report(result(planned: plan.free, sent: run.done, left: obstacles), of: walk)
-            try end(obstacles, peeked ?? plan)
+            report(result(planned: plan.free, sent: run.done, left: obstacles), of: places)
+            plan.found.formUnion(peeked)
+            try end(obstacles, plan)
         }
 
         /// A name stands for a bus or a queue in the account and region of the letters. A plan tells whether it exists.
@@ -138,7 +143,7 @@ extension DeadLetterCommand {
 
 /// Does something to all letters that were chosen, and shows how far it is.
 struct LetterRun {
-    private let walk: LetterWalk
+    private let walks: [LetterWalk]
     private let total: Int
     private let rate: Int?
     private(set) var done = 0
@@ -146,8 +151,8 @@ struct LetterRun {
     private(set) var sum = LetterSum()
     private var told: String?
 
-    init(_ walk: LetterWalk, total: Int, rate: Int? = nil) {
-        self.walk = walk
+    init(_ places: LetterPlaces, total: Int, rate: Int? = nil) {
+        walks = places.walks
         self.total = total
         self.rate = rate
     }
@@ -160,7 +165,8 @@ struct LetterRun {
         // A tenth of a second's worth at a time, because a whole one would come in one piece.
         let limit = rate.map { min(100, max(1, $0 / 10)) } ?? 100
         if showsProgress { progress.show(try view(nil)) }
-        while true {
+        var rest: ArraySlice<LetterWalk> = walks[...]
+        while let walk = rest.first {
             let page: JSONObject
             do {
                 page = try walk.page(action, after: cursor, limit: limit)
@@ -175,7 +181,10 @@ struct LetterRun {
             let reason = page["wait"]?.string
             if showsProgress { progress.show(try view(reason)) }
             tell(reason, unless: progress.isTerminal)
-            if page["isLast"]?.bool != false, reason == nil { break }
+            if page["isLast"]?.bool != false, reason == nil {
+                (rest, cursor) = (rest.dropFirst(), nil)
+                continue
+            }
             let due = rate.map { start + .milliseconds(done * 1_000 / $0) } ?? start
             let next = reason == nil ? due : max(due, clock.now + .milliseconds(200))
             if next > clock.now { try await clock.sleep(until: next) }

@@ -46,7 +46,7 @@ struct DestinationCommand: ParsableCommand {
 
     struct Show: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Show a destination, its connection and its last failure."
+            abstract: "Show a webhook, or an MQTT destination with its connection and its last failure."
         )
 
         @Argument(help: "The name of the destination.")
@@ -54,7 +54,7 @@ struct DestinationCommand: ParsableCommand {
         @OptionGroup var client: ClientOptions
 
         func run() throws {
-            let destination = try client.call("DescribeDestination", ["Name": .string(name)])
+            let destination = try client.callDestination("DescribeDestination", ["Name": .string(name)]) { $0 }
             client.show(destination, as: DestinationText.details(destination))
         }
     }
@@ -81,7 +81,12 @@ struct DestinationCommand: ParsableCommand {
             input["PayloadFormat"] = payloadFormat.map(JSONValue.string)
             guard !input.members.isEmpty else { throw ValidationError("Give a setting to change.") }
             input["Name"] = .string(name)
-            let destination = try client.call("UpdateDestination", input)
+            let destination = try client.callDestination("UpdateDestination", input) { _ in
+                throw SubscriptionFailure(
+                    "\(name) is a webhook (API destination), and this command changes only MQTT destinations.",
+                    "See `busbar destination settings \(name)`, or use `aws events update-api-destination`."
+                )
+            }
             client.show(destination, as: DestinationText.details(destination))
         }
     }
@@ -131,7 +136,10 @@ struct DestinationCommand: ParsableCommand {
                 case .api: ("ApiDestination", "API destination")
                 case .connection: ("Connection", "connection")
                 }
-            let response = try calls.call(verb + operation, ["Name": .string(name)])
+            var response = try calls.call(verb + operation, ["Name": .string(name)])
+            response["Name"] = .string(name)
+            response["Kind"] = .string(kind.rawValue)
+            response["Paused"] = .bool(verb == "Pause")
             client.show(response, as: ["\(verb)d the \(noun) \(name)."])
         }
     }
@@ -158,7 +166,7 @@ struct DestinationCommand: ParsableCommand {
 
     struct Delete: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Delete a destination. Events that wait for it become dead letters."
+            abstract: "Delete an MQTT destination. Events that wait for it become dead letters."
         )
 
         @Argument(help: "The name of the destination.")
@@ -166,8 +174,47 @@ struct DestinationCommand: ParsableCommand {
         @OptionGroup var client: ClientOptions
 
         func run() throws {
-            let response = try client.call("DeleteDestination", ["Name": .string(name)])
+            var response = try client.callDestination("DeleteDestination", ["Name": .string(name)]) { webhook in
+                let isMade: Bool = webhook["Description"]?.string?.hasPrefix("Created by busbar subscription") == true
+                let subscription: Substring = name.drop { $0 != "-" }.dropFirst()
+                throw SubscriptionFailure(
+                    "\(name) is a webhook (API destination), and this command deletes only MQTT destinations.",
+                    isMade ? "It belongs to a subscription. To delete both, run:" : "To delete it, run:",
+                    isMade
+                        ? "  busbar subscription delete \(subscription)"
+                        : "  aws --endpoint-url \"$AWS_ENDPOINT_URL\" events delete-api-destination --name \(name)"
+                )
+            }
+            response["Name"] = .string(name)
             client.show(response, as: ["Deleted the destination \(name)."])
+        }
+    }
+}
+
+extension ClientOptions {
+    /// Calls an operation on an MQTT destination. If only a webhook has the name, `ifWebhook` gets its description instead.
+    fileprivate func callDestination(
+        _ operation: String,
+        _ input: JSONObject,
+        ifWebhook: (JSONObject) throws -> JSONObject
+    ) throws -> JSONObject {
+        var brokers: SignedCalls = try calls(.sources)
+        var events: SignedCalls = brokers.calling(.events)
+        let name: String = input["Name"]?.string ?? ""
+        return try tenant.naming(name, as: [.destination, .webhook], authority: ca) { () throws -> JSONObject in
+            do { return try brokers.call(operation, input) } catch let first as SignedCalls.Failure
+                where first.isMissing
+            {
+                let webhook: JSONObject
+                do {
+                    webhook = try events.call("DescribeApiDestination", ["Name": .string(name)])
+                } catch let second as SignedCalls.Failure {
+                    guard second.isMissing else { throw first }
+                    let text: String = "The MQTT destination or API destination \(name) does not exist."
+                    throw SignedCalls.Failure(description: text, isMissing: true)
+                }
+                return try ifWebhook(webhook)
+            }
         }
     }
 }

@@ -62,7 +62,19 @@ enum DestinationText {
         return parts.isEmpty ? "-" : parts.joined(separator: ", ")
     }
 
+    private static func details(ofWebhook webhook: JSONObject) -> [String] {
+        let labels: KeyValuePairs<String, String> = [
+            "Name": "Webhook", "ApiDestinationArn": "ARN", "HttpMethod": "Method", "InvocationEndpoint": "URL",
+            "ConnectionArn": "Connection", "InvocationRateLimitPerSecond": "Requests per second",
+            "ApiDestinationState": "State",
+        ]
+        let rows: [[String]] = labels.map { field, label in [label, text(webhook[field])] }
+        return TextTable.lines(rows + [["Paused", text(webhook["Paused"] ?? false)]])
+            + ["`busbar destination list` shows its failures and waiting events."]
+    }
+
     static func details(_ destination: JSONObject) -> [String] {
+        guard destination["ApiDestinationArn"] == nil else { return details(ofWebhook: destination) }
         let labels: KeyValuePairs<String, String> = [
             "Name": "Name", "Arn": "ARN", "Url": "URL", "Topic": "Topic", "Retain": "Retain",
             "PayloadFormat": "Payload format", "Protocol": "Protocol", "Dialect": "Dialect",

@@ -6,7 +6,7 @@ import SansIO
 import StackCalls
 import StackResources
 
-/// The bus that a command names: by its ARN, or in the caller's account by a name that only one kind of bus has.
+/// The bus that a command names: by its ARN, or by its name if the caller owns it or subscribes to it. Its own go first.
 enum NamedBus {
     case classic(BusAddress)
     case retained(RetainedBusARN)
@@ -43,7 +43,29 @@ enum NamedBus {
                 "  \(found)"
             )
         }
-        self = found.map(Self.retained) ?? .classic(classic)
+        self = try found.map(Self.retained) ?? Self.subscribed(insteadOf: classic, calls) ?? .classic(classic)
+    }
+
+    /// The bus of another account that has the name of a missing own one, and to which the caller subscribes.
+    private static func subscribed(insteadOf own: BusAddress, _ calls: SubscriptionCalls) throws -> NamedBus? {
+        guard try exists(own, calls) == false else { return nil }
+        var arns: [String] = []
+        do throws(CallFailure) { arns += try calls.ownSubscribers().map(\.bus) } catch {
+            guard error.isUnavailable else { throw error }
+        }
+        do throws(CallFailure) {
+            arns += try calls.inspect("ListRoleBindings", [:], "bindings").compactMap {
+                BusAddress.rule(arn: $0["rule"]?.string ?? "")?.bus.arn
+            }
+        } catch {
+            guard error.isUnavailable else { throw error }
+        }
+        let named: [String] = arns.filter {
+            (RetainedBusARN($0)?.name ?? BusAddress(arn: $0)?.name) == own.name
+                && ARN($0)?.account != own.account.description
+        }
+        guard !named.isEmpty else { return nil }
+        return try NamedBus(NameChoice.one("bus", named: own.name, among: named) { _ in own.name }, calls)
     }
 
     var account: AccountID {
@@ -69,7 +91,7 @@ enum NamedBus {
             guard isHere, try Self.exists(bus, calls) != true else { throw Self.needsRetained(use, bus) }
             let lines: [String] = [
                 "Account \(bus.account) has no retained bus \(bus.name) in \(bus.region).",
-                "See `busbar bus list`. The bus of another account needs its ARN.",
+                "See `busbar bus list`. The bus of another account needs its ARN until you subscribe to it.",
             ]
             let advice: [String] = ResourceSearch(calls.caller).advice(on: bus.name, expecting: [.retainedBus])
             throw SubscriptionFailure(lines: lines + advice)

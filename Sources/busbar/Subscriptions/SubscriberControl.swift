@@ -29,7 +29,9 @@ struct SubscriberControl {
 
     func resume() throws {
         try home.change(.eventsV2, "UpdateSubscriber", ["SubscriberArn": try existing(), "State": "RUNNING"])
-        home.conclude("The subscription \(parts.name) is resumed.", result: result)
+        let found: JSONObject? = try home.readIfAllowed(.eventsV2, "DescribeSubscriber", ["SubscriberArn": existing()])
+        let target: String? = found?["InvokeConfiguration"]?.object?["TargetArn"]?.string
+        try home.concludeResuming(parts.name, to: target.map { [$0] } ?? [], result: result)
     }
 
     func rewind(to point: LogPoint) throws {

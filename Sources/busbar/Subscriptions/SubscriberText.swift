@@ -10,7 +10,9 @@ enum SubscriberText {
         let rows: [[String]] = subscribers.map {
             [text($0["account"]), name(of: $0), state(of: $0)] + lag(of: $0) + [target(of: $0)]
         }
-        return TextTable.lines([["ACCOUNT", "SUBSCRIBER", "STATE", "LAG", "BEHIND", "TARGET"]] + rows)
+        return TextTable.lines([["ACCOUNT", "SUBSCRIBER", "STATE", "LAG", "BEHIND", "TARGET"]] + rows) + [
+            "", SubscriptionText.ownSideOnly,
+        ]
     }
 
     static func time(_ milliseconds: Int) -> String { CivilTime(Timestamp(milliseconds: Int64(milliseconds))).iso8601 }

@@ -44,6 +44,31 @@ struct SubscriptionFailure: MultilineError, CustomStringConvertible {
     var description: String { lines.joined(separator: " ") }
 }
 
+/// Prints one JSON object, of which a first member can appear long before the others.
+final class ResultPrinter {
+    private var isOpen: Bool = false
+
+    /// Writes a member that must not be lost if the command fails or is interrupted.
+    func begin(with name: String, _ value: JSONValue) {
+        print(JSONValue.object([name: value]).text.dropLast(), terminator: "")
+        fflush(nil)
+        isOpen = true
+    }
+
+    /// The object must have a member.
+    func end(with object: JSONObject) {
+        let text: String = TerminalText.json(JSONValue.object(object).text.utf8)
+        print(isOpen ? ",\(text.dropFirst())" : text)
+        isOpen = false
+    }
+
+    /// Completes the object of a command that has failed.
+    func close() {
+        if isOpen { print("}") }
+        isOpen = false
+    }
+}
+
 /// The calls of an account in one region. Each change is printed, and a dry run makes none.
 struct SubscriptionCalls {
     let caller: any AWSCaller
@@ -52,6 +77,7 @@ struct SubscriptionCalls {
     let isDryRun: Bool
     /// Whether each printed line is a JSON object. The calls are then printed only in a dry run.
     let isJSON: Bool
+    let printer = ResultPrinter()
 
     /// The ARN of a resource of this account.
     func arn(_ service: String, _ resource: String) -> String {
@@ -98,13 +124,15 @@ struct SubscriptionCalls {
     }
 
     /// Prints the last lines of a command.
-    func conclude(_ lines: String..., result: JSONObject = [:]) {
+    func conclude(_ lines: String..., result: JSONObject = [:]) { conclude(lines: lines, result: result) }
+
+    func conclude(lines: [String], result: JSONObject) {
         let shown: [String] = isDryRun ? ["This was a dry run. Nothing was changed."] : lines
         show(result.adding(["message": .string(shown.joined(separator: " "))]), as: shown)
     }
 
     func show(_ object: JSONObject, as lines: [String]) {
-        CommandOutput.show(object, as: lines, isJSON: isJSON)
+        if isJSON { printer.end(with: object) } else { CommandOutput.show(lines) }
     }
 
     /// The error about a subscription that the account does not have.

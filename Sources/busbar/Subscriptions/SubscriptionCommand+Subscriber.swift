@@ -33,7 +33,7 @@ extension SubscriptionCommand {
         @Argument(help: "The name of the subscription.")
         var name: String
         @Option(
-            help: ArgumentHelp("The ARN of the owner's bus, or the name of a retained bus of yours.", valueName: "arn")
+            help: ArgumentHelp("The ARN of the bus, or its name if you own it or subscribe to it.", valueName: "arn")
         )
         var bus: String
         @Option(
@@ -88,6 +88,7 @@ extension SubscriptionCommand {
         func run() throws {
             let compact: String? = try pattern.map(Self.compact)
             let home: SubscriptionCalls = try options.calls()
+            defer { home.printer.close() }
             let address: NamedBus = try NamedBus(bus, home)
             let letters: SubscriptionQueue? = try deadLetterQueue.map { try Self.queue($0, home) }
             let receiver: SubscriptionReceiver = try receiver(in: home)

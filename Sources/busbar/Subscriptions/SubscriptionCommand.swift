@@ -13,7 +13,7 @@ struct SubscriptionCommand: ParsableCommand {
         abstract: "Subscribe to the bus of another account, or let others subscribe to yours.",
         discussion: """
             These commands work on retained and on classic buses. They use a tenant's access key, found as the aws command \
-            finds it. For a classic bus, `busbar dlq peek`, `export` and `redrive` take the name of the subscription instead of a queue.
+            finds it. `busbar dlq peek`, `export`, `redrive` and `purge` take the name of the subscription instead of a queue.
             """,
         subcommands: [
             Allow.self, Disallow.self, Subscribers.self, Revoke.self, WhenFull.self, Create.self, Pause.self,
@@ -96,7 +96,7 @@ struct SubscriptionCommand: ParsableCommand {
 
         func run() throws {
             let calls: SubscriptionCalls = try options.account(in: SubscriberARN(name)?.region)
-            let report: SubscriptionReport
+            var report: SubscriptionReport
             do { report = try calls.subscription(named: name, bus: bus) } catch let failure as CallFailure
                 where failure.isUnavailable && !failure.isDeniedByResource && BusAddress.rule(arn: name) != nil
             {
@@ -109,12 +109,14 @@ struct SubscriptionCommand: ParsableCommand {
                 let part: SubscriptionReport = SubscriptionReport(fields: described, now: .system)
                 return try show(part, part.ownersLines, rule: name)
             }
+            report.pauses = try calls.pauses(of: report.receivers)
             try show(report, report.lines, rule: report.arn)
         }
 
         /// Adds the causes of the letters that the owner of a classic bus keeps.
         private func show(_ report: SubscriptionReport, _ facts: [String], rule: String) throws {
             var (output, lines): (JSONObject, [String]) = (report.fields, facts)
+            if !report.pauses.isEmpty { output["pausedReceivers"] = .array(report.pauses.map(\.json)) }
             // A withdrawn permission or a guardrail ends the access to the letters.
             if report.targets.contains(where: { $0["state"] != "withdrawn" && $0["state"] != "guardrail" }) {
                 let sum: LetterSum = try LetterWalk(.tenant(options.calls()), queue: rule, end: nil)

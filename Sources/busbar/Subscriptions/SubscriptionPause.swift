@@ -23,7 +23,10 @@ struct SubscriptionPause {
     func end() throws {
         try checkRule()
         try parts.home.change(.events, "UntagResource", resource.adding(["TagKeys": .array([.string(RulePause.tag)])]))
-        parts.home.conclude("The subscription \(parts.name) is resumed.")
+        let rule: JSONObject = ["Rule": .string(parts.localName), "EventBusName": .string(parts.inbox.arn)]
+        let targets: [JSONValue] =
+            try parts.home.readIfAllowed(.events, "ListTargetsByRule", rule)?["Targets"]?.array ?? []
+        try parts.home.concludeResuming(parts.name, to: targets.compactMap { $0.object?["Arn"]?.string })
     }
 
     func warnIfPaused(hasNewReceiver: Bool) throws(CallFailure) {

@@ -99,7 +99,7 @@ enum SubscriptionReceiver {
         // At once, because a later call may fail, and a repetition cannot read the secret.
         if !calls.isDryRun {
             let line: String = "The signing secret of the webhook, which is shown only now: \(secret)"
-            calls.show(["secret": .string(secret)], as: [line])
+            if calls.isJSON { calls.printer.begin(with: "secret", .string(secret)) } else { CommandOutput.show([line]) }
         }
         return output["ConnectionArn"] ?? .string(calls.arn("events", "connection/\(parts.localName)/ID"))
     }

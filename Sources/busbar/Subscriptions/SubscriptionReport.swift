@@ -13,13 +13,14 @@ struct SubscriptionReport {
     let now: Timestamp
     /// The names of accounts, by their IDs.
     var names: JSONObject = [:]
+    var pauses: [PausedReceiver] = []
 
     var arn: String { fields["arn"]?.string ?? "" }
     var bus: String { fields["bus"]?.string ?? "" }
     var owner: String { ARN(bus)?.account ?? "" }
     var targets: [JSONObject] { objects("targets") }
     private var verdict: String { text("verdict") }
-    private var receivers: [String] { fields["receivers"]?.array?.compactMap(\.string) ?? [] }
+    var receivers: [String] { fields["receivers"]?.array?.compactMap(\.string) ?? [] }
     private var waiting: Int { fields["waiting"]?.integer ?? 0 }
 
     private var age: String? {
@@ -64,7 +65,8 @@ struct SubscriptionReport {
         facts += patterns.compactMap { label, field in
             fields[field]?.string.map { (label, $0.split(whereSeparator: \.isNewline).joined(separator: " ")) }
         }
-        return facts + receivers.map { ("receiver", $0) }
+        let paused: [Fact] = pauses.map { ("paused", "\($0.text); `\($0.command)` ends that") }
+        return facts + receivers.map { ("receiver", $0) } + paused
     }
 
     private var progress: [Fact] {

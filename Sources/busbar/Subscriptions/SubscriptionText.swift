@@ -3,6 +3,9 @@ import SansIO
 
 /// The lines that `busbar subscription` prints.
 enum SubscriptionText {
+    static let ownSideOnly: String =
+        "This is only your side. Whether the receiver of a subscriber takes the events shows only in its own account."
+
     static func subscribers(_ rules: [JSONObject]) -> [String] {
         guard !rules.isEmpty else { return ["No other account has a rule or a target on this bus."] }
         var rows: [[String]] = [
@@ -28,8 +31,9 @@ enum SubscriptionText {
                 losses += lines.filter { !losses.contains($0) }
             }
         }
-        guard !losses.isEmpty else { return TextTable.lines(rows) }
-        return TextTable.lines(rows) + [""] + losses + [
+        let table: [String] = TextTable.lines(rows) + ["", ownSideOnly]
+        guard !losses.isEmpty else { return table }
+        return table + [""] + losses + [
             "Replay such a period from an archive of the bus, to that rule only."
         ]
     }

@@ -14,7 +14,11 @@ struct HealthText {
     /// Since when the target fails, what waits, and what is kept.
     var facts: [String] {
         var facts: [String] = []
-        if let since = health["since"]?.integer { facts.append("began \(ShortText.age(since, now: now)) ago") }
+        if let since = health["since"]?.integer {
+            // The record of a target that failed before its pause has only the time of that.
+            let start: String = state == "paused" && health["failure"] != nil ? "began to fail" : "began"
+            facts.append("\(start) \(ShortText.age(since, now: now)) ago")
+        }
         facts += objects("brokenFields").map {
             let (field, was, now) = ($0["field"]?.string ?? "", $0["was"]?.string ?? "", $0["now"]?.string ?? "")
             return ShortText.cut("\(field) was \(was) and is \(now)", to: .max)

@@ -198,9 +198,9 @@ def test_a_subscription_changes_its_receiver_after_a_failed_run(webhook):
     url, requests = webhook
     team, owner = open_central(start_node(endpoints=LOOPBACK))
     limited = team.user("limited", policy({"Effect": "Allow", "NotAction": "iam:PutRolePolicy", "Resource": "*"}))
-    failure = create(limited, "orders", "--webhook", f"{url}/first", status=1)
+    failure = create(limited, "orders", "--webhook", f"{url}/first", "--json", status=1)
     assert "iam:PutRolePolicy" in failure and "repeat the command" in failure
-    secret = re.search(r"whsec_\S+", failure)[0]
+    secret = json.loads(re.search(r"^\{.*", failure, re.MULTILINE)[0])["secret"]
     assert owner("ListSubscribers", bus="central")["rules"][0]["targets"] == []
     assert "whsec_" not in create(team, "orders", "--webhook", f"{url}/second")
     event = owner.put("shop", bus="central")

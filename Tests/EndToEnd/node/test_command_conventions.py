@@ -59,6 +59,10 @@ def test_a_profile_is_enough_and_a_remedy_runs_as_printed(busbar):
         assert result.stderr.startswith(f"View: account {A} in {harness.REGION}.\n") and B not in result.stdout, words
     listed = busbar("dlq", "list", BUSBAR_ADMIN=busbar.node.admin_url)
     assert A in listed.stdout and B in listed.stdout and "View: operator, all accounts" in listed.stderr
+    tokenless = busbar.config.with_name("node.yaml")
+    tokenless.write_text(f"admin: {{port: {busbar.node.ports['admin']}}}")
+    assert B in busbar("dlq", "list", BUSBAR_CONFIG=str(tokenless)).stdout
+    assert "(nope) could not be found" in busbar("dlq", "list", status=1, AWS_PROFILE="nope").stderr
 
     # Both accounts have a queue of this name, and AWS_PROFILE names the other account.
     for options, variables in (
@@ -75,6 +79,9 @@ def test_a_profile_is_enough_and_a_remedy_runs_as_printed(busbar):
     assert busbar.json("dlq", "purge", "dead", "--yes", "--profile", "b")["removed"] == 1
 
     busbar.a.rule("billing", {"source": ["shop"]}, busbar.a.queue("billing"))
+    for options in ((), ("--yes",), ("--admin", busbar.node.admin_url)):
+        assert "Did you mean billing?" in busbar("replay", "past", "--from", "2020-01-01", "--rule", "biling", *options, status=1).stderr
+    assert "Nothing was sent." in busbar("replay", "past", "--from", "2020-01-01", "--dry-run").stdout
     assert busbar.json("replay", "past", "--from", "2020-01-01", "--rule", "billing")["state"] == "COMPLETED"
     busbar.a.await_depth("billing", 1)
     assert busbar.a.depth("dead") == 0
@@ -87,13 +94,15 @@ def test_a_mistake_gets_its_true_cause(busbar):
     busbar.a("events:CreateArchive", ArchiveName="past", EventSourceArn=bus_arn(A, "default"))
     busbar("bus", "create", "orders", "--retention", "1d")
     assert busbar("destination", "pause", "shipping").stdout == "Paused the API destination shipping.\n"
+    assert "https://shop.example/" in busbar("destination", "show", "shipping").stdout
     for line, status, cause in (
         ("subscripton list --profile x", 64, "Did you mean `busbar subscription`?"),
         ("subscripton --help", 64, "Did you mean `busbar subscription`?"),
         ("top --profile a", 64, "`busbar top` is for operators"),
         ("destination resume shiping", 1, "Did you mean shipping?"),
         ("destination pause partner", 1, "partner is the name of your connection"),
-        ("destination show shipping", 1, f"webhook (API destination). See `aws --endpoint-url {busbar.a.origin} events"),
+        ("destination show shiping", 1, "Did you mean shipping?"),
+        ("destination delete shipping", 1, f"aws --endpoint-url {busbar.a.origin} events delete-api-destination --name shipping"),
         ("source show orders --profile a", 1, "retained bus. See `busbar bus show orders --profile a`"),
         ("archive search psat", 1, "Did you mean past?"),
         ("replay psat --from 2020-01-01", 1, "Did you mean past?"),

@@ -6,7 +6,7 @@ import pty
 import subprocess
 
 import harness
-from cluster import BUSBAR
+from cluster import BUSBAR, Node, issue
 from console_scene import Tenant, Webhook, policy, start_node
 from harness import A, B, bus_arn, receive, until
 
@@ -136,6 +136,79 @@ def test_names_find_either_kind_and_a_webhook_gets_single_events():
     busbar(team, "subscription", "delete", "billing", "--bus", bus)
     assert team("events:ListApiDestinations")["ApiDestinations"] == team("events:ListConnections")["Connections"] == []
     assert "is deleted" in busbar(team, "subscription", "delete", "billing")
+
+
+def test_the_map_and_explain_tell_what_waits_for_a_subscriber():
+    node, webhook = Node("main", "main-1", [A, B], extra={"endpoints": {"allowedNetworks": ["127.0.0.1/32"]}}), Webhook()
+    issue([node])
+    node.start()
+    team, owner = Tenant(node, A), Tenant(node, B)
+    bus = result(owner, "bus", "create", "orders", "--retention", "1d")["bus"]
+    busbar(owner, "subscription", "allow", "orders", "--account", A)
+    assert result(team, "subscription", "create", "hook", "--bus", bus, "--webhook", f"{webhook.url}/hook")["secret"].startswith("whsec_")
+
+    def publish():
+        return result(owner, "bus", "publish", "orders", *SHOP, "{}")["events"][0]["id"]
+
+    def explains(event, *texts):
+        until(texts[0], lambda: all(text in busbar(team, "explain", event) for text in texts))
+
+    explains(publish(), "has taken the event")
+    assert "bus default: 0 accepted, 0 unmatched, 0 delivered, 0 waiting" in busbar(team, "map")
+    counts = {name.partition("{")[0]: value for name, value in node.metrics().items() if 'bus="(subscribers)"' in name}
+    assert [counts[f"busbar_deliveries_{name}"] for name in ("created_total", "delivered_total", "waiting")] == [1, 1, 0]
+
+    assert result(team, "destination", "pause", "subscriber-hook") == {"Name": "subscriber-hook", "Kind": "api", "Paused": True}
+    remedy = "busbar destination resume subscriber-hook --kind api"
+    for _ in range(2):
+        explains(publish(), "The API destination subscriber-hook is paused", remedy)
+    for verb in ("resume", "show"):
+        assert remedy in busbar(team, "subscription", verb, "hook")
+    assert "busbar subscription delete hook" in busbar(team, "destination", "delete", "subscriber-hook", status=1)
+
+    webhook.statuses["/hook"] = 503
+    busbar(team, *remedy.split()[1:])
+    event = publish()
+    explains(event, "of subscriber hook fails, so the event waits")
+    assert "only your side" in busbar(owner, "subscription", "subscribers", "orders")
+    busbar(team, "subscription", "pause", "hook")
+    event = publish()
+    explains(event, "waits for subscriber hook, which is paused", "busbar subscription resume hook")
+    assert "which is paused" in node.run("explain", event) and result(owner, "explain", event)["buses"] == []
+
+
+def test_dlq_takes_the_name_of_a_subscription():
+    node, webhook = start_node(endpoints={"allowedNetworks": ["127.0.0.1/32"]}), Webhook()
+    team, owner = Tenant(node, A), Tenant(node, B)
+    owner("events:CreateEventBus", Name="central")
+    buses = {"classic": bus_arn(B, "central"), "retained": result(owner, "bus", "create", "orders", "--retention", "1d")["bus"]}
+    webhook.statuses["/hook"] = 400
+    for kind, bus in buses.items():
+        busbar(owner, "subscription", "allow", bus, "--account", A)
+        create = ("--pattern", '{"source": ["shop"]}', "--webhook", f"{webhook.url}/hook")
+        busbar(team, "subscription", "create", kind, "--bus", bus, *create)
+        # The name of the bus is enough from now on.
+        busbar(team, "subscription", "create", f"{kind}-dead", "--bus", bus.split("/")[1], *create, "--dead-letter-queue", "dead")
+    assert result(team, "bus", "show", "orders")["bus"] == buses["retained"]
+    owner.put("shop", bus="central")
+    busbar(owner, "bus", "publish", "orders", *SHOP, "{}")
+    names = [kind + ending for kind in buses for ending in ("", "-dead")]
+
+    def await_letters(*counts):
+        for name, count in zip(names, counts):
+            until(name, lambda name=name, count=count: len(busbar(team, "dlq", "peek", name, "--json").splitlines()) == count)
+
+    await_letters(1, 1, 1, 1)
+    # The next letter stays with the owner.
+    busbar(team, "subscription", "cancel", "classic")
+    owner.put("shop", bus="central")
+    await_letters(2, 2)
+    busbar(team, "subscription", "create", "classic", "--bus", buses["classic"], *create)
+    assert "Did you mean classic?" in busbar(team, "dlq", "peek", "clasic", status=64)
+    webhook.statuses["/hook"] = 200
+    assert result(team, "dlq", "purge", names.pop(), "--yes")["removed"] == 1
+    assert [result(team, "dlq", "redrive", name)["sent"] for name in names] == [2, 2, 1]
+    until("the webhook has them", lambda: len(webhook.accepted) == 5)
 
 
 def test_a_grant_includes_only_some_events_and_fields(cluster):

@@ -162,6 +162,7 @@ private struct Described {
             (team.merging(["BUSBAR_CONFIG": "b.yaml"]) { $1 }, "none", [.operator, .operator]),
             (["AWS_ENDPOINT_URL": "http://a"], "none", [.tenant, .tenant]),
             (["AWS_PROFILE": "cloud"], "none", [.tenant, .operator]),
+            (["AWS_PROFILE": "missing"], "none", [.tenant, .tenant]),
             (["AWS_CONFIG_FILE": "\(folder)/default"], "none", [.tenant, .operator]),
         ]
         for (variables, nodes, expected) in cases {

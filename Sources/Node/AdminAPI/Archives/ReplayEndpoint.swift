@@ -48,8 +48,11 @@ struct ReplayEndpoint {
     private func rule(_ text: String, on bus: BusAddress) throws -> String {
         let name = text.split(separator: "/").last.map(String.init) ?? text
         let arn = bus.ruleARN(name)
-        guard text == name || text == arn, router.catalog.state.ruleNames(on: bus).contains(name) else {
-            throw AdminRefusal("Rule \(text) does not exist on EventBus \(bus.name).")
+        let known: [String] = router.catalog.state.ruleNames(on: bus)
+        guard text == name || text == arn, known.contains(name) else {
+            let near: String? = Suggestion.closest(to: String(name.prefix(64)), among: known)
+            let hint: String = near.map { " Did you mean \($0)?" } ?? ""
+            throw AdminRefusal("Rule \(text) does not exist on EventBus \(bus.name).\(hint)")
         }
         return arn
     }
