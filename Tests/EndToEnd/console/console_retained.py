@@ -196,6 +196,7 @@ webhook.statuses["/orders"] = 400
 until("the event is a letter", lambda: team("GetSubscriberStatus", subscriber="shipping").get("health", {}).get("letters"), 300)
 browser.go(shipping)
 await_stat("Letters", 1)
+equal([one["waiting"] for one in team("GetMap")["buses"]], [0])
 look("subscriber-letters")
 browser.click("1 letter")
 browser.wait("document.querySelectorAll('.letter').length === 1")
