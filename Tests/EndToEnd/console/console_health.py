@@ -31,6 +31,11 @@ def rule_name(number):
     return f"fulfilment-notifications-for-the-warehouse-{number:03}"
 
 
+def letters_after_retry(rule):
+    a("RetryRule", bus="default", rule=rule)
+    return sum(one["count"] for target in a("ListTargetHealth", rule=rule_arn(A, rule))["targets"] for one in target.get("letters", []))
+
+
 def await_letters(count):
     browser.wait(f"document.querySelectorAll('.letter').length === {count}")
 
@@ -168,17 +173,28 @@ check("5 letters" in command(a, *words[1:4], *words[6:], "--dry-run"), words)
 browser.click("Redrive 5 letters")
 until("the rest arrives", lambda: {event["id"] for event in webhook.events("/billing")} == {invoices[0], *listed[2:]}, 60)
 
-part("what waits for a former target is shown, and can be redirected")
+part("what waits for a former target is shown, becomes letters, and is redriven to the present one")
+# Without the pause, the next retry would end the wait.
+browser.go("destinations/shipping")
+browser.click("Pause")
+finish("Pause")
 a.rule("ship-orders", {"source": ["shop"]}, destination("carrier"), RoleArn=ROLE)
 for path in ("destinations/carrier", "destinations/shipping", "buses/default/rules/ship-orders"):
     browser.go(path)
     browser.see("60 events still go to the former target shipping")
+browser.see("These become dead letters at their next retry")
 browser.look("former-target")
 browser.go("destinations/shipping")
-browser.click("Edit")
-browser.type(url=f"{webhook.url}/carrier")
-finish("Save webhook")
-until("they arrive", lambda: {event["id"] for event in webhook.events("/carrier")} == set(orders), 400)
+browser.click("Resume")
+finish("Resume")
+until("they are letters", lambda: letters_after_retry("ship-orders") == 60, 120)
+browser.go("buses/default/rules/ship-orders")
+browser.click("60 letters")
+browser.click("Redrive these…")
+browser.click("Redrive 60 letters")
+browser.see("60 letters sent")
+finish("Close")
+until("they arrive", lambda: {event["id"] for event in webhook.events("/carrier")} == set(orders), 60)
 equal(browser.errors, [])
 
 part("notices need no first role")

@@ -1,6 +1,5 @@
 // Shows health records. Every page with a target or its owner uses these parts, so that all tell the same.
 import { letterCount, narrow, readHealth } from "../api/health.js";
-import { currentSession } from "../api/session.js";
 import { h } from "./dom.js";
 import { count, number, relative, sentence } from "./format.js";
 import { live } from "./live.js";
@@ -18,8 +17,11 @@ const kinds = { schedule: "Schedules of", source: "MQTT source", reader: "Subscr
 
 const byDeleting = "they then become dead letters, or are lost if keeping is off and they have no dead-letter queue.";
 
+const atNextRetry =
+  "These become dead letters at their next retry, within ten minutes. They wait longer while the former target is paused or has no worker. With strictCompatibility, or if no letter could be stored, the retries go on.";
+
 /**
- * How events get away from a former target, by its kind.
+ * How the events of anything but a rule get away from a former target, by its kind.
  * @type {Record<string, string>}
  */
 const redirections = {
@@ -195,14 +197,16 @@ const eventsCell = ({ kind, rule, id }) =>
  * @param {Column<HealthRecord>[]} [leading] Further columns.
  */
 export function healthTable(records, leading = []) {
+  /** @type {(column: Column<HealthRecord>) => Column<HealthRecord>[]} */
+  const ifUsed = (column) => (records.some((one) => [column.cell(one)].flat(2).some(Boolean)) ? [column] : []);
   const rows = table(records, [
     ...leading,
     { title: "Target", cell: route },
     { title: "Health", cell: stateCell },
     { title: "Last failure", cell: (record) => [causeCell(record), brokenCell(record)] },
-    { title: "Waiting", isNumber: true, cell: waitingCell },
-    { title: "Letters", isNumber: true, cell: lettersCell },
-    ...(currentSession()?.kind === "tenant" ? [{ title: "", cell: eventsCell }] : []),
+    ...ifUsed({ title: "Waiting", isNumber: true, cell: waitingCell }),
+    ...ifUsed({ title: "Letters", isNumber: true, cell: lettersCell }),
+    ...ifUsed({ title: "", cell: eventsCell }),
   ]);
   rows?.classList.add("health");
   return rows;
@@ -230,14 +234,16 @@ export const gapNotice = ({ gap, records }) =>
  * What still goes to earlier definitions of a target, and how it gets to the present one.
  * @param {HealthRecord} record
  */
-const formerNotices = ({ target, former = [] }) =>
+const formerNotices = ({ kind, target, former = [] }) =>
   former.map((one) => {
     const isSame = one.target === target;
     const title = `${count(one.waiting, "event")} still ${one.waiting === 1 ? "goes" : "go"} to the former`;
+    const isRemoved = !isSame && (kind === "rule" || kind === "subscription");
     const lines = [
       "An event keeps the target, input and role that it had when it was accepted.",
-      !isSame && redirections[describe(one.target).kind],
-      "At their maximum age, they become dead letters by themselves. A redrive sends letters to the present target.",
+      !isSame && !isRemoved && redirections[describe(one.target).kind],
+      isRemoved ? atNextRetry : "At their maximum age, they become dead letters by themselves.",
+      "A redrive sends letters to the present target.",
     ];
     const name = [title, isSame ? " settings of " : " target ", resource(one.target)];
     return notice("warn", name, lines.filter(Boolean).join(" "));

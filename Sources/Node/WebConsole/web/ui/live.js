@@ -56,6 +56,8 @@ export function live(signal, load, seconds = 5) {
   const problem = repeat(signal, seconds, async () => {
     const selection = getSelection();
     if (selection?.type === "Range" && part.contains(selection.anchorNode)) return;
+    // A refresh could ask for what is being deleted.
+    if (!placeholder.parentNode && document.querySelector("dialog[open] .danger")) return;
     refill(part, await load().finally(() => placeholder.remove()));
   });
   return [problem, part];
