@@ -83,7 +83,7 @@ browser.click("Show its path")
 browser.see("Delivered")
 browser.click("orders")
 browser.see('"shipped"')
-browser.see("Looking does not receive them")
+browser.see("Viewing leaves them in the queue")
 
 part("large integers stay exact")
 large = 2**53 + 1
@@ -229,6 +229,7 @@ browser.look("replay")
 browser.click("Start replay")
 browser.see("100 %")
 equal(a("events:DescribeReplay", ReplayName="again")["Destination"]["FilterArns"], [f"arn:aws:events:us-east-1:{A}:rule/marked/marked"])
+a.await_depth("dead", 2)
 browser.go("")
 browser.click(f"Policy from {B} to marked")
 browser.see(MARKUP)
@@ -264,14 +265,14 @@ browser.sign_out()
 a.reader().sign_in(browser)
 for path, *labels in (
     ("queues/invoices", "Delete queue", "Delete queue"),
-    ("dead-letters/dead", "Redrive…", "Redrive 1 letter"),
+    ("dead-letters/dead", "Redrive…", "Redrive 2 letters"),
     ("buses/default/rules/shipped", "Remove target", "Remove target"),
 ):
     browser.go(path)
     for label in labels:
         browser.click(label)
     browser.see("Your policies do not allow this")
-equal((a.depth("invoices"), a.depth("dead"), len(a("events:ListTargetsByRule", Rule="shipped")["Targets"])), (1, 1, 1))
+equal((a.depth("invoices"), a.depth("dead"), len(a("events:ListTargetsByRule", Rule="shipped")["Targets"])), (1, 2, 1))
 browser.go("events")
 browser.see("Your policies do not allow this")
 check("Waiting for events" not in browser.text())

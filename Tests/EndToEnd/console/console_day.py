@@ -230,6 +230,7 @@ browser.sign_out()
 
 part("a paused subscriber of a retained bus")
 show(analytics)
+equal(waiting(analytics), 0)
 for label in ("Week", "Hour"):
     browser.click(label)
     look(f"subscriber-{label.lower()}", page_of(analytics("GetSubscriberStatus", subscriber="forecast")["subscriber"]))
@@ -238,6 +239,9 @@ browser.sign_out()
 
 part("the operator")
 browser.sign_in(node.admin_url, token=TOKEN)
-for path in ("", "tenants", "usage"):
-    look(path or "cluster", path)
+check(f"{A}\nshop" in look("cluster", ""), browser.text())
+equal(browser.texts(".stat strong")[-1], str(waiting(shop) + waiting(billing)))
+for path in ("tenants", "usage", "edges", "certificates", "doctor"):
+    look(path, path)
+check("busbar dlq redrive" in browser.texts("td code"), browser.text())
 browser.close()

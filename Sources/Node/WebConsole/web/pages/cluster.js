@@ -5,7 +5,8 @@ import { h } from "../ui/dom.js";
 import { bytes, date, duration, number, relative, sentence } from "../ui/format.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
-import { badge, card, empty, facts, heading, muted, notice, padded } from "../ui/widgets.js";
+import { badge, card, empty, facts, heading, muted, notice, padded, prose } from "../ui/widgets.js";
+import { readTenants } from "./operator.js";
 import { problemsCard, Rates, ratePauses, workloadStats } from "./workload.js";
 
 /** @param {string} uri */
@@ -101,15 +102,18 @@ async function cells() {
 /** @param {View} view */
 export async function clusterPage({ signal }) {
   const rates = new Rates();
+  /** @type {Map<string, Fields> | undefined} */
+  let tenants;
   const workload = live(
     signal,
     async () => {
       const overview = await admin("/overview", {});
-      return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets)];
+      if (overview.targets.length > 0) tenants ??= await readTenants();
+      return [workloadStats([overview], rates, overview.time), problemsCard(overview.targets, tenants)];
     },
     ratePauses,
   );
-  const alone = empty("A single node", "It has no standby. The command busbar cell invite adds members.");
+  const alone = empty("A single node", prose("It has no standby. The command `busbar cell invite` adds members."));
   return [
     heading("Cluster", "The load and the members of this cell, and its links to others."),
     workload,

@@ -69,7 +69,7 @@ async function keeping({ reload }) {
   return padded(
     facts({
       Keeping: state.enabled ? "On" : reasonsNotToKeep[state.disabledBy],
-      Retention: state.retentionSeconds === undefined ? "None" : duration(state.retentionSeconds),
+      Retention: state.retentionSeconds === undefined ? "Until redriven or purged" : duration(state.retentionSeconds),
       "In use": bytes(state.bytes),
       Limit: state.limitBytes === undefined ? "The account's storage" : bytes(state.limitBytes),
     }),
@@ -95,11 +95,20 @@ function subscriptionQueues({ records }) {
   return [...found.values()];
 }
 
+/**
+ * Whose letters a kept queue has. Nothing for any other queue.
+ * @param {string} name
+ */
+function keptFor(name) {
+  const [, kind] = name.match(/^kept:([a-z-]+)\//) ?? [];
+  return kind && `Kept letters of a ${kind.replace("-", " ")}`;
+}
+
 /** @param {Fields} row */
 function queueName({ queue }) {
   const { name, account } = describe(queue);
-  if (!isSubscription(queue)) return link(href(["dead-letters", name]), name);
-  return [link(href(["dead-letters", queue]), name), h("small", "muted clamp", `Subscription to a bus of ${account}`)];
+  const [place, note] = isSubscription(queue) ? [queue, `Subscription to a bus of ${account}`] : [name, keptFor(name)];
+  return [link(href(["dead-letters", place]), name), h("small", "muted clamp", note)];
 }
 
 /** @param {View} view */
@@ -161,7 +170,7 @@ async function causes(choice, { signal, reload }) {
     const [groups, total] = [walk.groups, walk.count()];
     const rows = table(groups.slice(0, pageSize), [
       { title: "Cause", cell: (group) => badge("bad", group.reason) },
-      { title: "Rule", cell: (group) => originOf(group.rule) },
+      { title: "Origin", cell: (group) => originOf(group.rule) },
       { title: "Target", cell: (group) => resource(group.target) },
       { title: "Letters", cell: (group) => meter(group.count / total, number(group.count)) },
       { title: "Oldest", isNumber: true, cell: (group) => relative(group.oldest) },
@@ -231,7 +240,7 @@ export async function deadLettersPage(view) {
     ? "Messages that have expired in their queue. A redrive puts them back."
     : "A redrive sends each letter to its own target again.";
   const subtitle = isOwn
-    ? way
+    ? [keptFor(queue), way].filter(Boolean).join(". ")
     : `Events that did not get from the bus of ${account} to your account. A redrive sends them again.`;
   return [
     heading(isOwn ? queue : `Subscription ${name}`, subtitle, controls, link("#/dead-letters", "Dead letters")),

@@ -37,7 +37,7 @@ function letterRow(letter, box, controls) {
       facts({
         Error: message,
         "Dead-letter queue": deadLetterQueueError,
-        Rule: originOf(rule),
+        Origin: originOf(rule),
         Target: target,
         Retries: String(retries ?? 0),
       }),

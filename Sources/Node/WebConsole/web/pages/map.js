@@ -195,8 +195,9 @@ function busTree(bus, map, health, rates) {
 /**
  * @param {Fields} status As the subscriber or the owner of its bus sees it.
  * @param {Health} health
+ * @param {number} [rate] Of its bus.
  */
-function subscriberBranch(status, health) {
+function subscriberBranch(status, health, rate) {
   const [place, target] = [describe(status.subscriber), describe(status.target)];
   const [tone, label] = stateOf(status);
   const record = worst(narrow(health, ({ rule }) => rule === status.subscriber));
@@ -210,11 +211,12 @@ function subscriberBranch(status, health) {
   ];
   const style = tone === "plain" ? "off" : (tone === "warn" || tone === "bad") && tone;
   const targetStyle = isBroken ? "bad" : Boolean(record && record.state !== "failing") && "warn";
+  const wire = rate && tone === "good" ? "flowing" : "";
   return h(
     "li",
-    "",
+    wire,
     node(place, notes.filter(Boolean).join(" · "), style),
-    h("ul", "branches targets", h("li", isBroken ? "broken" : "", node(target, dotted(...faults), targetStyle))),
+    h("ul", "branches targets", h("li", isBroken ? "broken" : wire, node(target, dotted(...faults), targetStyle))),
   );
 }
 
@@ -244,7 +246,7 @@ function retainedTree({ arn, log, policy, subscribers, hasMore }, health, rates)
     h(
       "ul",
       "branches rules",
-      subscribers?.map((one) => subscriberBranch(one, health)),
+      subscribers?.map((one) => subscriberBranch(one, health, rate)),
       hasMore && h("li", "", link(page, "More subscribers", "node more")),
       !subscribers?.length &&
         h("li", "", link(page, subscribers && place.url ? "No subscribers" : "Unknown", "node more")),

@@ -40,7 +40,7 @@ export async function offersPage(view) {
       { title: "Kind", cell: kindBadge },
       { title: "Owner", cell: ({ owner }) => (owner === tenant().account ? "You" : account(owner)) },
       { title: "Region", cell: ({ region }) => h("span", { title: region }, region) },
-      { title: "Description", cell: ({ description }) => muted(plainDescription(description)) },
+      { title: "Description", cell: ({ description }) => description && muted(plainDescription(description)) },
     ]);
     const none = empty("No buses", "A bus appears here once its owner allows your account to subscribe.");
     const more = isPartial && h("footer", "muted", "There are more buses than these. Search for them.");
@@ -113,7 +113,7 @@ export async function offerPage(view) {
     heading(
       offer.name,
       [kindBadge(offer), " ", offer.description && [offer.description, h("br")], offer.bus],
-      [searchBox(view, "Search types and fields"), subscribeButton(offer, "", "primary")],
+      [searchBox(view, "Search fields"), subscribeButton(offer, "", "primary")],
       link("#/catalog", "Catalog"),
     ),
     rows.map((type) => typeCard(offer, type)),

@@ -7,7 +7,7 @@ import { bytes, count, date, number, relative, sentence } from "../ui/format.js"
 import { lazy, live } from "../ui/live.js";
 import { isFound, searchBox, slice } from "../ui/search.js";
 import { table } from "../ui/table.js";
-import { actions, badge, button, card, empty, heading, meter, muted, notice } from "../ui/widgets.js";
+import { actions, badge, button, card, empty, heading, meter, muted, notice, prose } from "../ui/widgets.js";
 import { cpuUse, Rates } from "./workload.js";
 
 /**
@@ -36,7 +36,7 @@ function refusals(tenant) {
  * The names and suspensions of the tenants, by account.
  * @returns {Promise<Map<string, Fields>>}
  */
-async function readTenants() {
+export async function readTenants() {
   /** @type {{ tenants: Fields[] }} */
   const { tenants } = await admin("/tenants");
   return new Map(tenants.map((one) => [one.account, one]));
@@ -128,7 +128,7 @@ export async function edgesPage(view) {
         { title: "Last contact", isNumber: true, cell: (row) => relative(row.lastContact) },
         { title: "Certificate expires", isNumber: true, cell: (row) => relative(row.expires) },
       ]);
-      const none = empty("No edges found", "The command busbar edge invite enrolls one.");
+      const none = empty("No edges found", prose("The command `busbar edge invite` enrolls one."));
       return [rows ?? none, page.footer];
     },
     30,
@@ -174,7 +174,7 @@ export async function doctorPage({ reload }) {
     const rows = table(findings, [
       { title: "Severity", cell: (row) => badge(row.severity === "error" ? "bad" : "warn", sentence(row.severity)) },
       { title: "Subject", cell: (row) => [h("strong", "", row.subject), h("p", "muted", row.check)] },
-      { title: "Finding", cell: (row) => [row.problem, h("p", "muted", sentence(row.remedy))] },
+      { title: "Finding", cell: (row) => [prose(row.problem), h("p", "muted", prose(sentence(row.remedy)))] },
     ]);
     return card(count(findings.length, "finding"), rows, muted(`Checked ${count(nodes.length, "node")}`));
   });

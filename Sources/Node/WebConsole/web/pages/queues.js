@@ -157,7 +157,7 @@ export async function queuePage(view) {
     card(
       "Messages",
       lazy(() => messages(name, view)),
-      h("span", "muted", "Looking does not receive them"),
+      h("span", "muted", "Viewing leaves them in the queue"),
     ),
     policyCard(Policy, { Action: "sqs:SendMessage", Resource: QueueArn }, { read, put }, view.reload),
   ];

@@ -124,7 +124,7 @@ function figures({ events, firstSequence, lastSequence, oldest, newest, bytes: s
     h(
       "div",
       "stats",
-      stat("Events", number(events), events > 0 && `Sequence ${firstSequence} to ${lastSequence}`),
+      stat("Events", number(events), events > 0 && `Sequence ${number(firstSequence)} to ${number(lastSequence)}`),
       stat("Oldest", relative(oldest), oldest && date(oldest)),
       stat("Newest", relative(newest), newest && date(newest)),
       stat("Size", bytes(size), "As stored"),

@@ -67,14 +67,22 @@ export class PatternTest {
     this.update();
   }
 
+  scrollToSelected() {
+    const row = this.list.querySelector("[aria-pressed=true]");
+    if (row) this.list.scrollTop += row.getBoundingClientRect().top - this.list.getBoundingClientRect().top;
+  }
+
   /** @param {() => boolean} isCurrent */
   async run(isCurrent) {
     const [events, pattern] = [this.events, compact(this.editor.input.value)];
     const untested = { problem: "", results: undefined, warnings: undefined };
     const { problem, results, warnings } = pattern ? await testPattern(pattern, events) : untested;
     if (!isCurrent()) return undefined;
+    // A rule that works must not open with a mismatch.
+    const first = events.find((_, place) => results?.[place].matches) ?? events[0];
+    if (!this.selected) requestAnimationFrame(() => this.scrollToSelected());
     // The whole event replaces an excerpt once it is known.
-    this.selected = events.find(({ id }) => id === this.selected?.id) ?? events[0];
+    this.selected = events.find(({ id }) => id === this.selected?.id) ?? first;
     const index = events.findIndex(({ id }) => id === this.selected?.id);
     const result = results?.[index];
     this.editor.mark(result?.path);

@@ -9,7 +9,7 @@ import { lazy } from "../ui/live.js";
 import { here } from "../ui/names.js";
 import { isFound, searchBox, slice } from "../ui/search.js";
 import { table } from "../ui/table.js";
-import { actions, card, empty, heading, link, muted, notice, stat } from "../ui/widgets.js";
+import { actions, card, empty, heading, link, muted, notice, prose, stat } from "../ui/widgets.js";
 
 /** @type {{ key: string, title: string, format: (value: number) => string }[]} */
 const figures = [
@@ -109,7 +109,7 @@ export async function usagePage(view) {
     );
     const plot = chart(
       [{ values: days.map((day) => day[shown.key]) }],
-      { time: (index) => days[index].day.slice(5), format: shown.format },
+      { time: (index) => days[index].day.slice(5), format: shown.format, isOpen: days.at(-1)?.day === today },
       `${shown.title} per day: ${shown.format(total(shown.key))} in ${usage.month}`,
     );
     const everyone = account && link(choosing(view, { account: undefined }), "All accounts", "button");
@@ -127,6 +127,6 @@ export async function usagePage(view) {
     ];
   });
   const subtitle =
-    "What the accounts have used of this cell, by UTC day. The command busbar tenant usage adds up cells.";
-  return [heading("Usage", subtitle), content];
+    "What the accounts have used of this cell, by UTC day. The command `busbar tenant usage` adds up cells.";
+  return [heading("Usage", prose(subtitle)), content];
 }

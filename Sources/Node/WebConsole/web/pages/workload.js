@@ -39,7 +39,7 @@ export class Rates {
 export function cpuUse(account, { cpuMicroseconds }, rates, time) {
   const rate = rates.read(`cpu ${account}`, cpuMicroseconds, time);
   const total =
-    cpuMicroseconds < 1e7 ? `${number(Math.round(cpuMicroseconds / 1e3))} ms` : duration(cpuMicroseconds / 1e6);
+    cpuMicroseconds < 1e6 ? `${number(Math.round(cpuMicroseconds / 1e3))} ms` : duration(cpuMicroseconds / 1e6);
   return { share: rate === undefined ? "–" : `${number(rate / 1e4)} %`, total };
 }
 
@@ -97,11 +97,14 @@ export const recordsOf = (problems) => problems.flatMap(({ health }) => health ?
 /**
  * The targets of all accounts, for the operator.
  * @param {Problem[]} problems
+ * @param {Map<string, Fields>} [tenants] By account.
  */
-export function problemsCard(problems) {
+export function problemsCard(problems, tenants) {
   const records = problems.flatMap((one) => recordsOf([one]).map((record) => ({ ...record, account: one.account })));
+  /** @param {HealthRecord} record */
+  const owner = ({ account = "" }) => [account, h("small", "muted line", tenants?.get(account)?.name)];
   /** @param {HealthRecord[]} some */
-  const rows = (some) => healthTable(some, [{ title: "Account", cell: (row) => row.account }]);
+  const rows = (some) => healthTable(some, [{ title: "Account", cell: owner }]);
   const all = records.length > 5 && button("Show all", () => dialog("Needs attention", rows(records)));
   return records.length > 0 && card(["Needs attention", tally(records)], rows(records.slice(0, 5)), all);
 }

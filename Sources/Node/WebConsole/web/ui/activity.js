@@ -36,6 +36,7 @@ const lagTop = (peak) => 1000 * (lagTops.find((top) => 1000 * top > peak) ?? 172
 
 /** @param {number} milliseconds */
 function lagText(milliseconds) {
+  if (milliseconds === 3600000) return "1 h";
   if (milliseconds >= 1000) return duration(milliseconds / 1000);
   return milliseconds > 0 ? `${Math.round(milliseconds)} ms` : "0";
 }

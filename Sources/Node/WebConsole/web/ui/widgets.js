@@ -27,6 +27,12 @@ export const badge = (tone, text) => h("span", `badge ${tone}`, text);
 /** @param {Content[]} content */
 export const muted = (...content) => h("span", "muted", content);
 
+/**
+ * Shows what stands between backticks as code.
+ * @param {string} text
+ */
+export const prose = (text) => text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? h("code", "", part) : part));
+
 /** @param {Content[]} content */
 export const actions = (...content) => h("div", "actions", content);
 
@@ -91,7 +97,7 @@ export function failure(error, retry) {
 
 /**
  * @param {string} title
- * @param {string} text
+ * @param {Content} text
  * @param {Content} [control]
  */
 export const empty = (title, text, control) => h("div", "empty", h("strong", "", title), muted(text), control);
