@@ -26,7 +26,7 @@ package struct PolicyTreeAdvice {
         guard let document = PolicyDocument(stored: text, attachment: attachment) else { return [] }
         do {
             let tree: TemplateNode = try TemplateJSON.firstValue(of: document.text, maximumDepth: Advice.maximumDepth)
-            return locate(document.advice(with: vocabulary), in: tree) { $0.description }
+            return locate(warnings(about: document), in: tree) { $0.description }
         } catch {
             assertionFailure("a policy is JSON: \(error)")
             return []
@@ -41,7 +41,7 @@ package struct PolicyTreeAdvice {
         guard let document = PolicyDocument(stored: JSONValue.object(known).text, attachment: attachment) else {
             return []
         }
-        let advice: [PolicyAdvice] = document.advice(with: vocabulary).filter {
+        let advice: [PolicyAdvice] = warnings(about: document).filter {
             $0.warning != .unknownService("*", meant: nil)
         }
         return locate(advice, in: policy, words: words)
@@ -49,6 +49,14 @@ package struct PolicyTreeAdvice {
 
     private static func statements(of policy: TemplateNode) -> [TemplateNode] {
         policy["Statement"].map { $0.list ?? [$0] } ?? []
+    }
+
+    /// A star in the event pattern of a grant belongs to that pattern.
+    private func warnings(about document: PolicyDocument) -> [PolicyAdvice] {
+        document.advice(with: vocabulary).filter {
+            guard case .wildcardIsLiteral(let key) = $0.warning else { return true }
+            return !key.lowercased().utf8.elementsEqual("busbar:eventpattern".utf8)
+        }
     }
 
     private func locate(_ advice: [PolicyAdvice], in policy: TemplateNode, words: (PolicyAdvice) -> String) -> [Advice]

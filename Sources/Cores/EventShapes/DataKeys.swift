@@ -1,6 +1,15 @@
+import SansIO
+
 /// Tells the keys of a map, such as IDs, dates and addresses, from the names of fields. It hides nothing reliably.
-enum DataKeys {
+package enum DataKeys {
     private static let longestName: Int = 64
+
+    /// A name such as `detail.codes.200` as a shape has it: `detail.codes.*`.
+    package static func collapsing(_ name: TextKey) -> TextKey {
+        let keys: [String] = name.text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
+        return TextKey(keys.map { looksLikeData($0) ? "*" : $0 }.joined(separator: "."))
+    }
 
     static func looksLikeData(_ key: String) -> Bool {
         let bytes: String.UTF8View = key.utf8

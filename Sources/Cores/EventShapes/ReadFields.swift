@@ -11,8 +11,9 @@ package enum ReadFields {
     }
 
     /// The names begin with `Data`, `Metadata` or `SystemMetadata`. A computed path counts as far as it is written out, and a field
-    /// that is only given to `$exists` does not count.
-    package static func of(_ expression: Expression) -> [TextKey] {
-        Set(expression.namedPaths.map { TextKey($0.joined(separator: ".")) }).sorted()
+    /// that is only given to `$exists` does not count. The expression needs one field of each list.
+    package static func of(_ expression: Expression) -> [[TextKey]] {
+        expression.namedPaths.map { choice in choice.map { TextKey($0.map(\.text).joined(separator: ".")) }.sorted() }
+            .sorted { $0.lexicographicallyPrecedes($1) }
     }
 }

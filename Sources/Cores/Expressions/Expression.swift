@@ -52,14 +52,11 @@ public struct Expression: Sendable, Hashable {
     /// A path stands for everything below it, and passes through arrays. The empty path is the whole event.
     public var fieldPaths: [[String]] { program.fieldPaths }
 
-    /// The fields that the expression names, also those below another. A field that is only given to `$exists` is not among them.
-    public var namedPaths: [[String]] {
-        withExtendedLifetime(program) {
-            FieldPaths.named(by: program.root) { callee in
-                guard case .variable(let symbol, .builtin(let index)) = callee.pointee.kind else { return false }
-                return symbol < 0 && index == Library.shared.index(of: "exists")
-            }
-        }
+    /// The fields that the expression names. It needs one path of each set: `a ?? b` has one set with both.
+    ///
+    /// A field that is only given to `$exists` is not among them.
+    public var namedPaths: Set<Set<[TextKey]>> {
+        withExtendedLifetime(program) { NamedPaths.choices(of: program.root) }
     }
 
     /// Evaluates the expression. A result that is null or no value is an error.

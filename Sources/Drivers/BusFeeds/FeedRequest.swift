@@ -39,8 +39,8 @@ package struct FeedAttachment: Equatable, Sendable {
     package var targetARN: String
     package var isOrdered: Bool
     package var isRunning: Bool
-    /// The first fields that its expressions read, such as `Data.detail.total`.
-    package var readFields: [TextKey] = []
+    /// The first fields that its expressions read, such as `Data.detail.total`. They need one of each list.
+    package var readFields: [[TextKey]] = []
     /// A fingerprint of its expressions.
     package var expressionMark: UInt32 = 0
 

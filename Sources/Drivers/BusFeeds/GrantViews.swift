@@ -112,6 +112,13 @@ package final class GrantViews {
 }
 
 extension EventLimit {
+    /// Its patterns as one over a ``RetainedDocument``; nil if it has none.
+    package var patternText: String? {
+        let texts: [String] = (events?.patterns ?? []).map { String(decoding: $0, as: UTF8.self) }
+        guard let first = texts.first else { return nil }
+        return FeedFilter(data: texts.count == 1 ? first : "{\"$or\":[\(texts.joined(separator: ","))]}").patternText
+    }
+
     /// Throws a refusal with the code `invalid` unless the limit can be applied.
     package func validate(work: WorkBudget) throws(FeedRefusal) {
         guard try patterns(mode: .new, work: work).reduce(0, { $0 + $1.bytes }) > FeedFilter.maximumFootprint else {

@@ -1,5 +1,4 @@
 import EventModel
-import EventPattern
 import EventShapes
 import EventTransform
 import Router
@@ -23,6 +22,8 @@ final class ClassicContracts {
         var allowances: [UInt64: Allowance] = [:]
         /// For the kinds beyond those that have their own.
         let rest: Allowance
+        /// By rule: the lost fields that it reads, until an event shows whether it misses them.
+        var suspected: [TextKey: [BrokenField]] = [:]
 
         init(_ address: BusAddress, at now: Timestamp) { (self.address, rest) = (address, Allowance(at: now)) }
     }
@@ -112,37 +113,49 @@ final class ClassicContracts {
         else { return }
         let change: FieldHistory.Change = bus.history.add(sample, of: kind)
         if change.hasGain { monitor.review(bus.address.account, within: HealthPace.unsettled) }
-        guard !change.losses.isEmpty else { return }
-        let (names, address): ([String], BusAddress) = (subscribedRules(on: bus.address).sorted(), bus.address)
-        let clock: SteadyClock = monitor.context.clock
-        clock.yield(for: .account(address.account), as: "health") { [weak monitor] in
-            clock.inPieces(names[...], for: .account(address.account), of: 8) {
-                monitor?.contracts.note(change.losses, of: kind, forRule: $0, on: address)
+        let suspects: [String] = bus.suspected.filter { $0.value.contains { $0.kind == kind } }.map(\.key.text)
+        let names: [String] = change.losses.isEmpty ? suspects.sorted() : subscribedRules(on: bus.address).sorted()
+        guard !names.isEmpty else { return }
+        let sampled: SampledEvent = SampledEvent(kind: kind, fields: sample, bytes: event.bytes[event.start...])
+        let (clock, account): (SteadyClock, AccountID) = (monitor.context.clock, bus.address.account)
+        clock.yield(for: .account(account), as: "health") { [weak monitor] in
+            clock.inPieces(names[...], for: .account(account), of: 8) {
+                monitor?.contracts.note(change.losses, in: sampled, forRule: $0, on: bus)
             } then: {
             }
         }
     }
 
-    private func note(_ losses: [FieldLoss], of kind: SampledKind, forRule name: String, on bus: BusAddress) {
-        let work: WorkBudget = monitor.context.work(of: bus.account)
-        guard let rule = monitor.state.rule(name, on: bus), let text = rule.pattern, rule.state != .disabled,
-            case .success(let pattern) = Result(catching: { try Pattern.parse(text, mode: .stored, work: work) }),
-            let read = ReadFields.of(
-                pattern,
-                knowing: [("source", kind.source), ("detail-type", kind.detailType)],
-                work: work
-            ),
-            read.contains(where: { field in losses.contains { $0.concerns(field) } })
-        else { return }
-        for target in rule.targets where monitor.state.subscription(of: target, rule: name, on: bus) != nil {
-            guard mayLeave(kind, through: bus.ruleARN(name), of: bus.account, to: target),
+    private func note(_ losses: [FieldLoss], in event: SampledEvent, forRule name: String, on bus: Bus) {
+        let (address, kind): (BusAddress, SampledKind) = (bus.address, event.kind)
+        var suspected: [BrokenField] = bus.suspected.removeValue(forKey: TextKey(name)) ?? []
+        guard let rule = monitor.state.rule(name, on: address), let text = rule.pattern, rule.state != .disabled else {
+            return
+        }
+        let (work, terms): (WorkBudget, UInt32) = (monitor.context.work(of: address.account), Self.terms(of: text))
+        let reliance: Reliance = Reliance(pattern: text, work: work)
+        let known: [(name: String, value: TextKey?)] = [("source", kind.source), ("detail-type", kind.detailType)]
+        if !losses.isEmpty, let pattern = reliance.pattern,
+            let read = ReadFields.of(pattern, knowing: known, work: work)
+        {
+            BrokenField.note(losses, among: read, of: kind, at: monitor.now, terms: terms, in: &suspected)
+        }
+        suspected.removeAll { !$0.lasts(under: terms, in: bus.history) }
+        var found: [BrokenField] = []
+        reliance.confirm(&suspected, as: &found, by: [event], at: monitor.now, work: work)
+        if !suspected.isEmpty { bus.suspected[TextKey(name)] = suspected }
+        guard !found.isEmpty else { return }
+        for target in rule.targets where monitor.state.subscription(of: target, rule: name, on: address) != nil {
+            guard mayLeave(kind, through: address.ruleARN(name), of: address.account, to: target),
                 let revision = monitor.state.revision(target.key),
                 let entry = monitor.entry(TargetName(revision), target: target.arn)
             else { continue }
-            var known: [BrokenField] = lasting(entry.condition.brokenFields, of: entry.name)
-            BrokenField.note(losses, among: read, of: kind, at: monitor.now, terms: Self.terms(of: text), in: &known)
-            entry.condition.brokenFields = known
-            monitor.review(bus.account, within: HealthPace.soon)
+            let former: [BrokenField] = lasting(entry.condition.brokenFields, of: entry.name)
+            let new: [BrokenField] = found.filter { field in
+                !former.contains { $0.name == field.name && $0.kind == kind }
+            }
+            entry.condition.brokenFields = Array((former + new).prefix(BrokenField.maximumCount))
+            monitor.review(address.account, within: HealthPace.soon)
         }
     }
 

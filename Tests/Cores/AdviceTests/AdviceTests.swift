@@ -39,6 +39,15 @@ import Testing
     ])
     func aSoundPatternGetsNone(text: String) { #expect(PatternAdvice.all(on: text, for: nil) == []) }
 
+    @Test(arguments: ["busbar:EventPattern", "aws:SourceArn"]) func aStarIsLiteralExceptInAnEventPattern(key: String) {
+        let policy = """
+            {"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "events:PutEvents", "Resource": "*",
+            "Condition": {"StringNotEquals": {"\(key)": "e*"}}}]}
+            """
+        let found = PolicyTreeAdvice(attachment: .resource, vocabulary: Self.vocabulary).all(on: policy)
+        #expect(found.contains { $0.text.contains("use StringLike") } == (key == "aws:SourceArn"))
+    }
+
     @Test func theFilterOfAQueueNeedsItsBody() {
         let found = PatternAdvice.all(on: #"{"detail": {"a": [1]}}"#, for: .messages).map(\.text)
         #expect(

@@ -62,6 +62,21 @@ import Testing
         #expect(ReadFields.of(pattern) == ["b.c", "d"])
         let text =
             "{% $exists($events.Data.a) ? $events.Data.b[0].c : [$lookup($events.Data, 'd'), $events.Data.e.f] %}"
-        #expect(ReadFields.of(try Expression(template: text)) == ["Data", "Data.b", "Data.e.f"])
+        #expect(ReadFields.of(try Expression(template: text)) == [["Data"], ["Data.b.c"], ["Data.e.f"]])
+    }
+
+    @Test(arguments: [
+        ("$events[0].Data.a", "a"), ("$events.Data.{'t': a, 'u': b.c}", "a b.c"), ("$events.Data.(a + b)", "a b"),
+        ("($d := $events.Data; {'t': $d.a})", "a"), ("($d := Data.a; ($d := Data.b; $d.x) & $d.y)", "a.y b.x"),
+        ("Data.a[b > 1]^(c).d", "a.b a.c a.d"), ("Data.a{b: c}", "a a.b a.c"), ("Data.a@$i.[$i.b, c]", "a.b c"),
+        ("$map(Data.a, function($i) { $i.b })", "a a.b"), ("Data.a ~> $filter(function($i) { $i.b })", "a a.b"),
+        ("($i := Data.a; function($i) { $i.b }(1))", ""), ("Data.a.*.b", "a"), ("Data.a ?? 0", "a"),
+        ("Data.a ?? Data.b ?? Data.c", "a|b|c"), ("Data.a ? Data.a : Data.b", "a|b"),
+        ("Data.($exists(a) ? [a, id] : [b, id])", "a|b id"), ("$exists(Data.c) ? Data.a : Data.b", "a b"),
+    ])
+    func anExpressionNamesItsFields(text: String, expected: String) throws {
+        let choices = ReadFields.of(try Expression(template: "{% \(text) %}"))
+        let names = choices.map { $0.map { $0.text.replacing("Data.", with: "") }.joined(separator: "|") }
+        #expect(names.joined(separator: " ") == expected)
     }
 }

@@ -25,30 +25,38 @@ struct Consumer {
         }
     }
 
+    /// A field that it reads, with the samples in which that has changed.
+    private struct Changed {
+        let name: TextKey
+        let inData: TextKey
+        let fields: [TypeChange.Field]
+    }
+
+    /// Its pattern is over the document of a retained event, or over the envelope on a classic bus.
+    private let reliance: Reliance
+    /// What stands before the name of a field of the data.
+    private let prefix: String
+
     private static let dataPrefix: String = "Data."
 
-    /// Over the document of a retained event, or over the envelope on a classic bus. Nil matches every event.
-    private let patternText: String?
-    private let isRetained: Bool
-    /// The fields of the data that its expressions and input paths read.
-    private let inputFields: [TextKey]
-
     /// The fields of expressions are named within the document.
-    init(filter: String?, expressionFields: [TextKey]) {
-        (patternText, isRetained, inputFields) = (filter, true, Self.inData(expressionFields))
+    init(filter: String?, choices: [[TextKey]] = [], work: WorkBudget) {
+        (reliance, prefix) = (Reliance(pattern: filter, choices: choices, work: work), Self.dataPrefix)
     }
 
-    init(_ rule: Rule) {
-        (patternText, isRetained) = (rule.pattern, false)
-        inputFields = Set(rule.targets.flatMap(Self.fields(of:))).sorted()
+    init(_ rule: Rule, work: WorkBudget) {
+        let choices: [[TextKey]] = rule.targets.flatMap(Self.fields(of:))
+        (reliance, prefix) = (Reliance(pattern: rule.pattern, choices: choices, work: work), "")
     }
 
-    private static func fields(of target: Target) -> [TextKey] {
+    private static func fields(of target: Target) -> [[TextKey]] {
         guard case .success(let input) = Result(catching: { try TargetInput(target.definition) }) else { return [] }
         let paths: [InputPath]
         switch input {
         case .event, .constant: return []
-        case .expression(let template): return inData(ReadFields.of(template.expression))
+        case .expression(let template):
+            return ReadFields.of(template.expression).map { names in names.map { removing(dataPrefix, from: $0) ?? $0 }
+            }
         case .path(let path): paths = [path]
         case .transformer(let transformer):
             paths = transformer.variables.compactMap { variable in
@@ -57,82 +65,73 @@ struct Consumer {
         }
         return paths.map { path in
             let keys: [[UInt8]] = path.steps.compactMap { if case .name(let key) = $0 { key } else { nil } }
-            return TextKey(String(decoding: Array(keys.joined(separator: [UInt8(ascii: ".")])), as: UTF8.self))
+            return [TextKey(String(decoding: Array(keys.joined(separator: [UInt8(ascii: ".")])), as: UTF8.self))]
         }
     }
 
-    private static func inData(_ names: [TextKey]) -> [TextKey] {
-        names.filter { $0.text.utf8.starts(with: dataPrefix.utf8) }
-            .map { TextKey(String(decoding: $0.text.utf8.dropFirst(dataPrefix.utf8.count), as: UTF8.self)) }
+    private static func removing(_ prefix: String, from name: TextKey) -> TextKey? {
+        guard name.text.utf8.starts(with: prefix.utf8) else { return nil }
+        return TextKey(String(decoding: name.text.utf8.dropFirst(prefix.utf8.count), as: UTF8.self))
     }
 
-    static func parse(_ text: String, work: WorkBudget) -> Pattern? {
-        if case .success(let pattern) = Result(catching: { try Pattern.parse(text, mode: .stored, work: work) }) {
-            return pattern
-        }
-        return nil
-    }
+    private func inData(_ name: TextKey) -> TextKey? { Self.removing(prefix, from: name) }
 
-    /// What the samples break, apart from its grant.
-    func breaks(by changes: [TypeChange], work: WorkBudget) -> [Break] {
-        let pattern: Pattern? = patternText.flatMap { Self.parse($0, work: work) }
-        let named: [TextKey] = pattern.map { ReadFields.of($0) } ?? []
-        let filterFields: [TextKey] = isRetained ? Self.inData(named) : named
-        return changes.flatMap { change -> [Break] in
-            let found: [Break] =
-                Self.breaks(of: filterFields, by: change, reader: "filter")
-                + Self.breaks(of: inputFields, by: change, reader: "expression")
-            guard !found.isEmpty, wants(change, work: work) else { return [] }
-            return found.filter { $0.reader != "filter" || !matches(pattern, $0.change.sample, work: work) }
+    /// What the samples of a type break. Their values excuse nothing, because a publisher makes them up.
+    func breaks(by change: TypeChange, work: WorkBudget) -> [Break] {
+        let filtered: [Changed] = changed(
+            reliance.pattern.map { ReadFields.of($0) } ?? [],
+            by: change,
+            mindsArrays: false
+        )
+        let read: [Changed] = changed(Set(reliance.choices.joined()).sorted(), by: change, mindsArrays: true)
+        guard !filtered.isEmpty || !read.isEmpty, wants(change, work: work) else { return [] }
+        func types(in field: TypeChange.Field) -> (TextKey) -> FieldTypes {
+            { name in inData(name).map { field.fields[$0] } ?? [] }
         }
+        let ofFilter: [Break] = filtered.compactMap { one in
+            let found: TypeChange.Field? = one.fields.first { field in
+                let lost: [Changed] = filtered.filter { $0.fields.contains { $0.sample.index == field.sample.index } }
+                return !reliance.hasStandIn(
+                    for: one.name,
+                    was: field.was,
+                    lost: Set(lost.map(\.name)),
+                    types: types(in: field)
+                )
+                    && !matches(reliance.pattern, field.sample, work: work)
+            }
+            return found.map { Break(name: one.inData, change: $0, reader: "filter") }
+        }
+        return ofFilter
+            + read.compactMap { one in
+                one.fields.first { reliance.expressionsNeed(one.name, types: types(in: $0)) }
+                    .map { Break(name: one.inData, change: $0, reader: "expression") }
+            }
     }
 
     /// Whoever also reads a field that only the samples have is prepared for them.
-    static func breaks(of fields: [TextKey], by change: TypeChange, reader: String) -> [Break] {
-        guard !fields.contains(where: change.introduces) else { return [] }
-        return fields.compactMap { name in change[name].map { Break(name: name, change: $0, reader: reader) } }
+    private func changed(_ names: [TextKey], by change: TypeChange, mindsArrays: Bool) -> [Changed] {
+        let found: [Changed] = names.compactMap { name in
+            guard let inner = inData(name) else { return nil }
+            let fields: [TypeChange.Field] = change.changes(of: inner, mindsArrays: mindsArrays)
+            return fields.isEmpty ? nil : Changed(name: name, inData: inner, fields: fields)
+        }
+        return found.isEmpty || names.compactMap(inData).contains(where: change.introduces) ? [] : found
     }
 
     private func matches(_ pattern: Pattern?, _ sample: SampleEvent, work: WorkBudget) -> Bool {
-        guard let pattern, let document = sample.event.document else { return false }
-        let bytes: [UInt8] = Array(isRetained ? document.bytes : document.data)
-        guard case .success(let found) = Result(catching: { try pattern.explain(bytes, branches: 1, work: work) })
-        else { return false }
-        return found?.matches == true
+        guard let document = sample.event.document else { return false }
+        return Reliance.matches(pattern, Array(prefix.isEmpty ? document.data : document.bytes), work: work)
     }
 
     /// Whether its conditions on the type accept that of the samples. A type without recent events must be asked for by name.
     func wants(_ change: TypeChange, work: WorkBudget) -> Bool {
-        var paths: [TextKey] = [
+        var paths: Set<TextKey> = [
             "SystemMetadata.aws:DetailType", "SystemMetadata.aws:Source", "SystemMetadata.ContentType",
         ]
-        if case .envelope = change.first.type {
-            paths = isRetained ? paths + ["Data.detail-type", "Data.source"] : ["detail-type", "source"]
-        }
-        guard let whole = patternText.flatMap({ Array($0.utf8)[...].sampledValue })?.object,
-            let kept = Self.conditions(of: whole, on: paths, below: ""),
-            let pattern = Self.parse(JSONValue.object(kept).text, work: work)
-        else { return change.isKnown }
-        let namesType: Bool = ReadFields.of(pattern).contains {
-            ["detail-type", "Data.detail-type", "SystemMetadata.aws:DetailType"].contains($0)
-        }
+        let type: TextKey = TextKey(prefix + "detail-type")
+        if case .envelope = change.first.type { paths.formUnion([type, TextKey(prefix + "source")]) }
+        guard let pattern = reliance.pattern(on: paths, work: work) else { return change.isKnown }
+        let namesType: Bool = ReadFields.of(pattern).contains { $0 == type || $0 == "SystemMetadata.aws:DetailType" }
         return (change.isKnown || namesType) && matches(pattern, change.first, work: work)
-    }
-
-    /// The part of a pattern that is about some paths; nil if an event can match without a condition on them.
-    private static func conditions(of pattern: JSONObject, on paths: [TextKey], below prefix: String) -> JSONObject? {
-        let members: [JSONObject.Member] = pattern.members.compactMap { member in
-            let (key, path): (String, String) = (member.key, prefix + member.key)
-            if paths.contains(TextKey(path)) { return member }
-            if TextKey(key) == "$or", let branches = member.value.array {
-                let kept: [JSONObject] = branches.compactMap(\.object).compactMap {
-                    conditions(of: $0, on: paths, below: prefix)
-                }
-                return kept.count < branches.count ? nil : .init(key: key, value: .array(kept.map(JSONValue.object)))
-            }
-            guard prefix.isEmpty, let inner = member.value.object else { return nil }
-            return conditions(of: inner, on: paths, below: path + ".").map { .init(key: key, value: .object($0)) }
-        }
-        return members.isEmpty ? nil : JSONObject(members)
     }
 }

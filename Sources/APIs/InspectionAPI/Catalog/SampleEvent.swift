@@ -1,6 +1,5 @@
 import AWSWire
 import EventModel
-import EventShapes
 import Router
 import SansIO
 
@@ -71,84 +70,5 @@ struct SampleEvent {
         var entry: PublishedEntry = PublishedEntry(data: data[...], contentType: PublishedEntry.envelopeType)
         entry.kind = (source, type)
         return entry
-    }
-}
-
-/// How the samples of one type differ from the recent events of that type. Fields are named within the data, as in patterns.
-struct TypeChange {
-    struct Field {
-        /// Empty if there are no recent events.
-        let was: FieldTypes
-        let now: FieldTypes
-        let sample: SampleEvent
-    }
-
-    private typealias Known = [TextKey: (types: FieldTypes, isAlways: Bool)]
-
-    let first: SampleEvent
-    /// Whether there are recent events to compare with.
-    let isKnown: Bool
-    private let recent: Known
-    private var changed: [TextKey: Field] = [:]
-    /// The fields of any sample.
-    private var present: Set<TextKey> = []
-    /// The fields below which samples have keys that are not listed one by one.
-    private var unlisted: [TextKey] = []
-
-    init(first: SampleEvent, recent shape: EventShape?) {
-        self.first = first
-        isKnown = shape?.events ?? 0 > 0
-        recent = shape.map { Self.fields(of: $0) } ?? [:]
-    }
-
-    mutating func add(_ sample: SampleEvent) {
-        var shape: EventShape = EventShape(keepsExamples: false)
-        if let value = sample.event.document?.data.sampledValue { shape.add(value, at: .zero) }
-        let fields: Known = Self.fields(of: shape)
-        let isWhole: Bool = shape.events > 0 && !shape.isPartial
-        present.formUnion(fields.keys)
-        if !isWhole { unlisted = [""] }
-        for field in shape.fields where !isKnown && field.steps.last == .anyKey && unlisted.count < 100 {
-            unlisted.append(TextKey(field.steps.map { if case .key(let key) = $0 { "\(key)." } else { "" } }.joined()))
-        }
-        for (name, former) in recent where changed[name] == nil && isPublished(name) {
-            let now: FieldTypes = fields[name]?.types ?? []
-            // A field that can be absent can also be null.
-            let isLacking: Bool = now.isEmpty || now == .null
-            guard now.isDisjoint(with: former.types), isLacking ? former.isAlways && isWhole : former.types != .null
-            else { continue }
-            changed[name] = Field(was: former.types, now: now, sample: sample)
-        }
-    }
-
-    /// How a field has changed. Without recent events, that is only whether every sample lacks it.
-    subscript(name: TextKey) -> Field? {
-        guard !isKnown else { return changed[name] }
-        guard isPublished(name), !present.contains(name),
-            !unlisted.contains(where: { name.text.utf8.starts(with: $0.text.utf8) })
-        else { return nil }
-        return Field(was: [], now: [], sample: first)
-    }
-
-    /// Whether only the samples have a field.
-    func introduces(_ name: TextKey) -> Bool { isKnown && recent[name] == nil && present.contains(name) }
-
-    var mayBreak: Bool { !isKnown || !changed.isEmpty }
-
-    /// The rest of an envelope comes from Busbar.
-    private func isPublished(_ name: TextKey) -> Bool {
-        guard case .envelope = first.type else { return true }
-        return name.text.utf8.starts(with: "detail.".utf8)
-    }
-
-    private static func fields(of shape: EventShape) -> Known {
-        shape.fields.reduce(into: [:]) { known, field in
-            let types: FieldTypes = field.types.subtracting(.array)
-            guard let keys = field.keys, !types.isEmpty else { return }
-            let name: TextKey = TextKey(keys.joined(separator: "."))
-            known[name] = (
-                types.union(known[name]?.types ?? []), field.events == shape.events || known[name]?.isAlways == true
-            )
-        }
     }
 }

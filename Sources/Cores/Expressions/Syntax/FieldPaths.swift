@@ -2,25 +2,14 @@
 struct FieldPaths {
     /// Whether a call with this many arguments can take the context as one more.
     private let takesContext: (Node, Int) -> Bool
-    /// Whether the arguments of a function are left out.
-    private let ignoresArguments: (Node) -> Bool
     private var found: [[String]] = []
 
-    private init(takesContext: @escaping (Node, Int) -> Bool, ignoresArguments: @escaping (Node) -> Bool) {
-        (self.takesContext, self.ignoresArguments) = (takesContext, ignoresArguments)
-    }
-
-    /// The paths that are written out, also those below another, without the arguments of some functions.
-    static func named(by root: Node, ignoringArgumentsOf isIgnored: @escaping (Node) -> Bool) -> [[String]] {
-        var paths: FieldPaths = FieldPaths(takesContext: { _, _ in false }, ignoresArguments: isIgnored)
-        paths.visit(root, atTop: true)
-        return paths.found.filter { !$0.isEmpty }
-    }
+    private init(takesContext: @escaping (Node, Int) -> Bool) { self.takesContext = takesContext }
 
     /// The paths in order, without those that lie below another.
     static func read(by root: Node, names: Names, takesContext: @escaping (Node, Int) -> Bool) -> [[String]] {
         if names.hasParents { return [[]] }
-        var paths: FieldPaths = FieldPaths(takesContext: takesContext, ignoresArguments: { _ in false })
+        var paths: FieldPaths = FieldPaths(takesContext: takesContext)
         paths.visit(root, atTop: true)
         return paths.found.sorted { $0.lexicographicallyPrecedes($1) }.reduce(into: []) { kept, path in
             if kept.last.map({ path.starts(with: $0) }) != true { kept.append(path) }
@@ -57,7 +46,7 @@ struct FieldPaths {
         case .condition(let test, let then, let otherwise): parts = [test, then, otherwise]
         case .partial(let callee, let arguments): parts = [callee] + arguments
         case .call(let callee, let arguments):
-            parts = ignoresArguments(callee) ? [] : [callee] + Array(arguments)
+            parts = [callee] + Array(arguments)
             if atTop, takesContext(callee, arguments.count) { found.append([]) }
         case .sort(let terms): for term in terms { visit(term.key, atTop: false) }
         case .transform(let location, let update, let delete):

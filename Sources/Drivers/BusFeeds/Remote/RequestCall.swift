@@ -116,7 +116,9 @@ extension FeedEncoder {
         }
         write(flag: attachment.isOrdered)
         write(flag: attachment.isRunning)
-        write(list: attachment.readFields) { $0.write(bytes: $1.text.utf8) }
+        write(list: attachment.readFields) { output, names in
+            output.write(list: names) { $0.write(bytes: $1.text.utf8) }
+        }
         write(number: attachment.expressionMark)
     }
 
@@ -172,7 +174,7 @@ extension FeedDecoder {
             isOrdered: try flag(),
             isRunning: try flag()
         )
-        attachment.readFields = try list { TextKey(try $0.name()) }
+        attachment.readFields = try list { input in try input.list { TextKey(try $0.name()) } }
         attachment.expressionMark = UInt32(truncatingIfNeeded: try number())
         return attachment
     }

@@ -14,11 +14,13 @@ package struct BrokenField: Equatable, Sendable {
     package let now: FieldTypes
     package let kind: SampledKind
     /// When that was noticed, by the wall clock.
-    package let since: Timestamp
+    package internal(set) var since: Timestamp
     /// A fingerprint of the subscription's filter and expressions at that time.
     package let terms: UInt32
+    /// Whether a pattern of the subscriber's grant reads it. Only the owner of the bus is told of such a field.
+    package var isOfGrant: Bool = false
 
-    /// Adds to a subscription's broken fields those of its `names` that are lost.
+    /// Adds to a list those of a subscription's `names` that are lost.
     package static func note(
         _ losses: [FieldLoss],
         among names: [TextKey],
@@ -47,6 +49,7 @@ package struct BrokenField: Equatable, Sendable {
         ]
         object["source"] = kind.source.map { .string($0.text) }
         object["detailType"] = kind.detailType.map { .string($0.text) }
+        if isOfGrant { object["readBy"] = "grant" }
         return object
     }
 }
@@ -88,7 +91,8 @@ extension [BrokenField] {
                 now: FieldTypes(rawValue: UInt8(truncatingIfNeeded: now)),
                 kind: kind,
                 since: Timestamp(milliseconds: Int64(since)),
-                terms: UInt32(truncatingIfNeeded: terms)
+                terms: UInt32(truncatingIfNeeded: terms),
+                isOfGrant: object["readBy"] == "grant"
             )
         }
     }

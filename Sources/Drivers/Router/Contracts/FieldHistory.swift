@@ -28,6 +28,8 @@ package struct FieldSample {
         do throws(JSONError) { try read(JSONReader(bytes, from: start)) } catch { return nil }
     }
 
+    func types(of name: TextKey) -> FieldTypes { types[Fingerprint.of(name.text.utf8)] ?? [] }
+
     private mutating func read(_ start: JSONReader) throws(JSONError) {
         var reader: JSONReader = start
         // The fields of the containers that have begun; nil for the event itself.

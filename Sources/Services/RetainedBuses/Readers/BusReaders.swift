@@ -97,8 +97,10 @@ package final class BusReaders: OwnerFeed {
     }
 
     /// Only the limits of that, for a reader whom another action lets see the events.
-    package func limits(of author: Subscription, on bus: RetainedBusARN) throws(FeedRefusal) -> Entitlement {
-        try access.limits(of: author, keys: try FeedFilter().conditionKeys(), on: bus)
+    package func limits(of author: Subscription, on bus: RetainedBusARN, filter: FeedFilter = FeedFilter())
+        throws(FeedRefusal) -> Entitlement
+    {
+        try access.limits(of: author, keys: try filter.conditionKeys(), on: bus)
     }
 
     /// The ways of events out of an account's buses, for the dry run of a guardrail. Each function returns those of one subscriber.
@@ -164,7 +166,7 @@ package final class BusReaders: OwnerFeed {
             withdrawn: reader.progress.withdrawn.map(context.clock.wallTime(of:)),
             isHolding: reader.isHolding(at: context.clock.now, isShortOfSpace: false),
             lastMatch: reader.progress.lastMatch,
-            brokenFields: reader.brokenFields
+            brokenFields: Array((reader.brokenFields + reader.grantFields).prefix(BrokenField.maximumCount))
         )
     }
 
@@ -203,6 +205,11 @@ package final class BusReaders: OwnerFeed {
 
     private func review(_ reader: Reader) {
         guard !reader.isRevoked else { return }
+        defer {
+            if !reader.progress.grantFields.isEmpty {
+                context.observer?.noteContract(of: reader.link.subscriber, on: reader.link.bus)
+            }
+        }
         do throws(FeedRefusal) {
             let log: BusLog = try access.log(of: reader.link.bus)
             defer { roster.saveLater(reader) }

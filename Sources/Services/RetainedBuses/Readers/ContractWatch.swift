@@ -1,7 +1,6 @@
 import AccessPolicy
 import BusFeeds
 import EventModel
-import EventPattern
 import EventShapes
 import Router
 import SansIO
@@ -9,13 +8,16 @@ import SansIO
 /// Samples the logs of buses, and notes for each subscriber the fields that it reads and that events have lost.
 ///
 /// It reads a log a moment after its events, so publishing pays nothing. Subscribers with limited grants have samples of their
-/// own, which contain only what they may see.
+/// own, which contain only what they may see. The patterns of grants are compared with whole events, and only the owner is told.
 final class ContractWatch {
     /// The subscribers that see the same of each event.
     private struct Audience: Hashable {
         var limits: [EventLimit] = []
         /// Set if the limits can differ between authors for single events.
         var author: TextKey?
+
+        /// Those who see whole events.
+        init() {}
 
         init(_ reader: Reader) {
             limits = reader.limits ?? []
@@ -49,11 +51,19 @@ final class ContractWatch {
         let event: RetainedEvent
     }
 
+    /// What one read of the log has shown.
+    private struct Round {
+        var findings: [Finding] = []
+        var events: ArraySlice<SampledEvent> = []
+    }
+
     private static let delay: Duration = .seconds(2)
     /// So many of the newest events can be sampled at once, also after a restart, and then `samplesPerSecond`.
     private static let burst: UInt64 = 1_024
     private static let samplesPerSecond: UInt64 = 32
     private static let bytesPerRound: Int = 512 << 10
+    /// How many events the subscribers of one audience are tried on in a round, together.
+    private static let trialsPerRound: Int = 2_048
 
     private let roster: ReaderRoster
     private let access: ReaderAccess
@@ -62,6 +72,7 @@ final class ContractWatch {
     init(_ roster: ReaderRoster, access: ReaderAccess) { (self.roster, self.access) = (roster, access) }
 
     private var context: RouterContext { access.context }
+    private var now: Timestamp { context.clock.wall }
 
     /// Called when a bus has new events, or has lost a subscriber.
     func noteChange(of address: RetainedBusARN) {
@@ -86,13 +97,17 @@ final class ContractWatch {
         var places: [Audience: Int] = [:]
         let address: RetainedBusARN = bus.log.bus
         context.clock.inPieces(roster.keys(of: address)[...], for: .account(address.account)) { [self] key in
-            guard let reader = roster.reader(at: key), reader.readsFields, !reader.isRevoked else { return }
+            guard let reader = roster.reader(at: key), !reader.isRevoked else { return }
             if reader.limits == nil, reader.progress.withdrawn == nil { _ = access.refusal(of: reader) }
-            guard reader.limits != nil else { return }
-            let audience: Audience = Audience(reader)
-            if let place = places[audience] { return audiences[place].readers.append(reader) }
-            places[audience] = audiences.count
-            audiences.append((audience, [reader]))
+            guard let limits = reader.limits else { return }
+            var own: [Audience] = reader.readsFields ? [Audience(reader)] : []
+            if limits.contains(where: { $0.events != nil }) { own.append(Audience()) }
+            for audience in own {
+                let place: Int = places[audience] ?? audiences.count
+                if place == audiences.count { audiences.append((audience, [])) }
+                places[audience] = place
+                audiences[place].readers.append(reader)
+            }
         } then: { [self] in
             bus.samplings = bus.samplings.filter { places[$0.key] != nil }
             sample(bus, for: audiences[...])
@@ -123,10 +138,19 @@ final class ContractWatch {
             sampling.cursor = events.last.map { $0.sequence + 1 } ?? page.next
             sampling.credit -= UInt64(events.count)
             if sampling.cursor < head { bus.isStale = true }
-            let findings: [Finding] = add(events, to: sampling, for: audience, as: readers[0])
-            context.clock.inPieces(readers[...], for: .account(log.bus.account), of: findings.isEmpty ? 1_024 : 8) {
-                [self] in
-                update($0, of: audience, with: findings, in: sampling.history)
+            var round: Round = add(events, to: sampling, for: audience, as: readers[0])
+            let tried: Int =
+                round.findings.isEmpty
+                ? readers.count(where: { !$0.suspected.own.isEmpty || !$0.suspected.ofGrant.isEmpty }) : readers.count
+            round.events = round.events.suffix(max(1, Self.trialsPerRound / max(1, tried)))
+            context.clock.inPieces(readers[...], for: .account(log.bus.account), of: tried == 0 ? 1_024 : 8) {
+                [self, round] reader in
+                guard roster[reader.link] === reader, reader.limits != nil else { return }
+                if Audience(reader) == audience {
+                    update(reader, with: round, in: sampling.history)
+                } else if audience == Audience() {
+                    updateGrant(of: reader, with: round, in: sampling.history)
+                }
             } then: {
                 goOn()
             }
@@ -139,60 +163,115 @@ final class ContractWatch {
         for audience: Audience,
         as reader: Reader
     )
-        -> [Finding]
+        -> Round
     {
-        var findings: [Finding] = []
+        var round: Round = Round()
         do throws(FeedRefusal) {
-            var grant: Entitlement = try access.limits(of: reader)
-            guard grant.limits == audience.limits else { return [] }
+            var grant: Entitlement? = audience.limits.isEmpty ? nil : try access.limits(of: reader)
+            guard grant?.limits ?? [] == audience.limits else { return round }
             for event in events {
-                guard let shown = try grant.view(of: event).event, let document = shown.document,
+                guard let shown = (try grant?.view(of: event) ?? .shown(event)).event, let document = shown.document,
                     let kind = SampledKind(source: document[.source], detailType: document[.detailType]),
                     document.data.first != UInt8(ascii: "\""),
                     let sample = FieldSample(shown.stored, from: document.bytes.startIndex)
                 else { continue }
                 let losses: [FieldLoss] = sampling.history.add(sample, of: kind).losses
-                if !losses.isEmpty { findings.append(Finding(losses: losses, kind: kind, event: event)) }
+                round.events.append(SampledEvent(kind: kind, fields: sample, bytes: document.bytes))
+                if !losses.isEmpty { round.findings.append(Finding(losses: losses, kind: kind, event: event)) }
             }
         } catch {
             // The policy cannot be asked now, and later events will do as samples.
         }
-        return findings
+        return round
     }
 
-    private func update(_ reader: Reader, of audience: Audience, with findings: [Finding], in history: FieldHistory) {
-        guard roster[reader.link] === reader, !findings.isEmpty || !reader.progress.brokenFields.isEmpty else { return }
-        var known: [BrokenField] = reader.brokenFields
-        // What has happened before the subscriber's last change breaks nothing that it has relied on.
-        for finding in findings where finding.event.time >= reader.record.modified {
-            let (names, now): ([TextKey], Timestamp) = (fields(of: reader, in: finding), context.clock.wall)
-            BrokenField.note(finding.losses, among: names, of: finding.kind, at: now, terms: reader.terms, in: &known)
+    private func update(_ reader: Reader, with round: Round, in history: FieldHistory) {
+        var suspected: [BrokenField] = reader.suspected.own
+        guard !round.findings.isEmpty || !suspected.isEmpty || !reader.progress.brokenFields.isEmpty else { return }
+        let (attachment, terms): (FeedAttachment, UInt32) = (reader.record.attachment, reader.terms)
+        var broken: [BrokenField] = reader.brokenFields.filter { $0.lasts(under: terms, in: history) }
+        if !round.findings.isEmpty || !suspected.isEmpty {
+            let work: WorkBudget = context.work(about: reader.link.subscriber.account)
+            let reliance: Reliance = Reliance(
+                pattern: filterText(of: reader),
+                choices: attachment.readFields,
+                work: work
+            )
+            let limits: [EventLimit]? = reader.limits
+            for finding in findings(of: reader, in: round) {
+                let names: [TextKey] = fields(of: reliance, in: finding.kind, work: work) ?? []
+                BrokenField.note(finding.losses, among: names, of: finding.kind, at: now, terms: terms, in: &suspected)
+            }
+            guard reader.limits == limits else { return }
+            suspected.removeAll { !$0.lasts(under: terms, in: history) }
+            reliance.confirm(&suspected, as: &broken, by: round.events, at: now, work: work)
         }
-        guard Audience(reader) == audience else { return }
-        reader.progress.brokenFields = known.filter { $0.lasts(under: reader.terms, in: history) }
+        (reader.suspected.own, reader.progress.brokenFields) = (suspected, broken)
+        noteChange(of: reader)
+    }
+
+    private func updateGrant(of reader: Reader, with round: Round, in history: FieldHistory) {
+        guard !round.findings.isEmpty || !reader.suspected.ofGrant.isEmpty || !reader.progress.grantFields.isEmpty,
+            let terms = reader.grantTerms
+        else { return }
+        let work: WorkBudget = context.work(about: reader.link.subscriber.account)
+        var broken: [BrokenField] = reader.grantFields.filter { $0.lasts(under: terms, in: history) }
+        var open: [BrokenField] = []
+        let wanted: [Finding] = findings(of: reader, in: round).filter {
+            fields(of: Reliance(pattern: filterText(of: reader), work: work), in: $0.kind, work: work) != nil
+        }
+        for text in (reader.limits ?? []).compactMap(\.patternText) {
+            let reliance: Reliance = Reliance(pattern: text, work: work)
+            let read: [TextKey] = reliance.pattern.map { ReadFields.of($0) } ?? []
+            var suspected: [BrokenField] = reader.suspected.ofGrant.filter { read.contains($0.name) }
+            for finding in wanted {
+                let names: [TextKey] = fields(of: reliance, in: finding.kind, work: work) ?? []
+                BrokenField.note(finding.losses, among: names, of: finding.kind, at: now, terms: terms, in: &suspected)
+            }
+            suspected.removeAll { !$0.lasts(under: terms, in: history) }
+            reliance.confirm(&suspected, as: &broken, by: round.events, at: now, work: work)
+            for field in suspected where !open.contains(where: { $0.name == field.name && $0.kind == field.kind }) {
+                open.append(field)
+            }
+        }
+        for index in broken.indices { broken[index].isOfGrant = true }
+        (reader.suspected.ofGrant, reader.progress.grantFields) = (open, broken)
+        noteChange(of: reader)
+    }
+
+    private func noteChange(of reader: Reader) {
         roster.saveLater(reader)
         context.observer?.noteContract(of: reader.link.subscriber, on: reader.link.bus)
     }
 
-    /// The fields that a subscriber reads in events of a kind; none if it does not get such events.
-    private func fields(of reader: Reader, in finding: Finding) -> [TextKey] {
-        let (attachment, kind): (FeedAttachment, SampledKind) = (reader.record.attachment, finding.kind)
-        var known: [(name: String, value: TextKey?)] = [
-            ("SystemMetadata.aws:Source", kind.source), ("SystemMetadata.aws:DetailType", kind.detailType),
-        ]
-        let work: WorkBudget = context.work(about: reader.link.subscriber.account)
-        if kind.source != nil { known += [("Data.source", kind.source), ("Data.detail-type", kind.detailType)] }
+    private func filterText(of reader: Reader) -> String? {
+        reader.record.attachment.filter.isEmpty ? nil : reader.filter.key.text
+    }
+
+    /// Those about kinds that a subscriber may have. What has happened before its last change breaks nothing that it has relied on.
+    private func findings(of reader: Reader, in round: Round) -> [Finding] {
+        guard !round.findings.isEmpty, reader.progress.position != .finished else { return [] }
         do throws(FeedRefusal) {
             var entitlement: Entitlement = try access.entitlement(of: reader)
-            guard reader.progress.position != .finished, try entitlement.includes(finding.event) else { return [] }
-            guard !attachment.filter.isEmpty else { return attachment.readFields }
-            return ReadFields.of(try attachment.filter.pattern(), knowing: known, work: work).map {
-                $0 + attachment.readFields
+            var found: [Finding] = []
+            for finding in round.findings where finding.event.time >= reader.record.modified {
+                if try entitlement.includes(finding.event) { found.append(finding) }
             }
-                ?? []
+            return found
         } catch {
             // One that is refused learns nothing of the events.
             return []
         }
+    }
+
+    /// The fields that are read in events of a kind; nil if the pattern matches no such event.
+    private func fields(of reliance: Reliance, in kind: SampledKind, work: WorkBudget) -> [TextKey]? {
+        let named: [TextKey] = Array(reliance.choices.joined())
+        guard let pattern = reliance.pattern else { return named }
+        var known: [(name: String, value: TextKey?)] = [
+            ("SystemMetadata.aws:Source", kind.source), ("SystemMetadata.aws:DetailType", kind.detailType),
+        ]
+        if kind.source != nil { known += [("Data.source", kind.source), ("Data.detail-type", kind.detailType)] }
+        return ReadFields.of(pattern, knowing: known, work: work).map { $0 + named }
     }
 }

@@ -24,6 +24,8 @@ final class Reader {
     var isPurged: Bool = false
     /// What the policy withheld from it when that was last asked; nil before, and while it is refused.
     var limits: [EventLimit]?
+    /// The lost fields that it or its grant reads, until an event shows whether it misses them.
+    var suspected: (own: [BrokenField], ofGrant: [BrokenField]) = ([], [])
     /// How much its next read of the past asks the store for.
     var chunkBytes: Int = PastReads.chunkBytes.lowerBound
     /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
@@ -50,6 +52,17 @@ final class Reader {
     /// Without those from before its last change.
     var brokenFields: [BrokenField] {
         isRevoked ? [] : progress.brokenFields.filter { $0.lasts(under: terms, in: nil) }
+    }
+
+    /// A fingerprint of the patterns of its grant; nil while they are not known.
+    var grantTerms: UInt32? {
+        limits.map { UInt32(truncatingIfNeeded: Fingerprint.of($0.compactMap(\.patternText).joined().utf8)) }
+    }
+
+    /// Without those from before the last change of its grant.
+    var grantFields: [BrokenField] {
+        guard !isRevoked, progress.withdrawn == nil else { return [] }
+        return progress.grantFields.filter { $0.lasts(under: grantTerms ?? $0.terms, in: nil) }
     }
 
     func hasSameFilter(as other: FeedAttachment) -> Bool { record.attachment.filter == other.filter }
@@ -115,5 +128,6 @@ package struct ReaderView: Equatable, Sendable {
     package let isHolding: Bool
     /// The wall time of the latest event that it has got.
     package let lastMatch: Timestamp?
+    /// Also those that its grant reads.
     package let brokenFields: [BrokenField]
 }

@@ -34,8 +34,9 @@ struct ReaderAccess {
             (texts[0] + texts[1]).utf8.allSatisfy({ (0x21..<0x7F).contains($0) }),
             SubscriberARN(texts[0]) == link.subscriber
         else { throw FeedRefusal(.invalid, "The name of the subscriber, of its author or of its target is not valid.") }
-        guard claimed.readFields.count <= FeedAttachment.maximumReadFields,
-            claimed.readFields.allSatisfy({ $0.text.utf8.count <= BrokenField.maximumNameBytes })
+        guard claimed.readFields.joined().count <= FeedAttachment.maximumReadFields,
+            !claimed.readFields.contains([]),
+            claimed.readFields.joined().allSatisfy({ $0.text.utf8.count <= BrokenField.maximumNameBytes })
         else { throw FeedRefusal(.invalid, "The subscriber names too many fields, or too long ones.") }
         guard author.account == account, ARN(author.principal).flatMap({ AccountID($0.account) }) == account else {
             throw FeedRefusal(.denied, "The author of a subscriber must belong to its account, \(account).")

@@ -48,9 +48,10 @@ package struct ReaderRecord: ResourceRecord {
         object["withdrawn"] = progress.withdrawn.map { .integer($0.milliseconds) }
         object["unhosted"] = progress.unhosted.map { .integer($0.milliseconds) }
         object["brokenFields"] = progress.brokenFields.stored
+        object["grantFields"] = progress.grantFields.stored
         if attachment.expressionMark != 0 { object["expressionMark"] = .integer(attachment.expressionMark) }
         if !attachment.readFields.isEmpty {
-            object["readFields"] = .array(attachment.readFields.map { .string($0.text) })
+            object["readFields"] = .array(attachment.readFields.map { names in .array(names.map { .string($0.text) }) })
         }
         return object
     }
@@ -96,9 +97,12 @@ extension ReaderRecord {
             modified: modified,
             compiledBytes: compiledBytes
         )
-        attachment.readFields = object["readFields"]?.array?.compactMap(\.string).map { TextKey($0) } ?? []
+        attachment.readFields = (object["readFields"]?.array ?? []).map { choice in
+            (choice.array ?? [choice]).compactMap(\.string).map { TextKey($0) }
+        }
         attachment.expressionMark = UInt32(truncatingIfNeeded: object["expressionMark"]?.integer ?? 0)
         progress.brokenFields = [BrokenField](stored: object["brokenFields"])
+        progress.grantFields = [BrokenField](stored: object["grantFields"])
         if let time = object["lastMatch"]?.string.flatMap({ Int64($0) }), (1...1 << 46).contains(time) {
             progress.lastMatch = Timestamp(milliseconds: time)
         }
@@ -116,6 +120,8 @@ struct ReaderProgress: Equatable {
     /// The wall time of the latest event that it has got.
     var lastMatch: Timestamp?
     var brokenFields: [BrokenField] = []
+    /// The broken fields that the patterns of its grant read. It may not know of them.
+    var grantFields: [BrokenField] = []
 }
 
 /// The owner of a bus has ended a subscriber for ever.

@@ -190,7 +190,7 @@ final class ReaderRoster {
                 var write: PreparedWrite
                 do throws(ResourceError) { write = try table.prepare(record, at: record.key) } catch {
                     // An owner at its memory limit still stores positions.
-                    record.progress.brokenFields = []
+                    (record.progress.brokenFields, record.progress.grantFields) = ([], [])
                     write = try table.prepare(record, at: record.key)
                 }
                 write.change.usesReserve = true

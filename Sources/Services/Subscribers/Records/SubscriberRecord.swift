@@ -129,21 +129,26 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
 
 /// What the expressions of a subscriber read, so that the owner of the bus can watch these fields.
 private struct ExpressionReading: Equatable {
-    var fields: [TextKey] = []
+    var fields: [[TextKey]] = []
     var mark: UInt32 = 0
 
     init(_ configuration: JSONObject) {
         let templates: [String] = SubscriberTarget.expressions(in: .object(configuration))
         guard !templates.isEmpty else { return }
-        var names: Set<TextKey> = []
+        var choices: Set<[TextKey]> = []
         // The API reports an expression that is not valid.
         for template in templates where template.unicodeScalars.count <= Expression.usualLength {
             guard case .success(let expression) = Result(catching: { try Expression(template: template) }) else {
                 continue
             }
-            names.formUnion(ReadFields.of(expression).filter { $0.text.utf8.count <= BrokenField.maximumNameBytes })
+            choices.formUnion(ReadFields.of(expression))
         }
-        fields = Array(names.sorted().prefix(FeedAttachment.maximumReadFields))
+        var room: Int = FeedAttachment.maximumReadFields
+        for names in choices.sorted(by: { $0.lexicographicallyPrecedes($1) })
+        where names.count <= room && names.allSatisfy({ $0.text.utf8.count <= BrokenField.maximumNameBytes }) {
+            fields.append(names)
+            room -= names.count
+        }
         mark = UInt32(truncatingIfNeeded: Fingerprint.of(templates.joined().utf8))
     }
 }

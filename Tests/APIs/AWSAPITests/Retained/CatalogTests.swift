@@ -190,11 +190,70 @@ import Testing
         let condition = #"'Condition':{'StringNotEquals':{'busbar:EventPattern':'{\'detail\':{\'land\':[\'fr\']}}'}}"#
         try api.share(.retained, adding: "'Effect':'Deny','Action':'events:CreateSubscriber',\(condition)")
         try api.subscribe("partner", nil, reading: "$events.Data.detail.total", on: .retained, by: .other)
-        try api.publish(["{'total':5,'land':'de'}"], to: .retained)
+        try api.publish(["{'total':5,'land':'de'}", "{'total':5,'land':'fr'}"], to: .retained)
         #expect(try api.broken(.retained, CatalogScene.samples("{'total':5,'land':'it'}")) == [])
         #expect(
             try api.broken(.retained, CatalogScene.samples("{'total':5,'country':'fr'}")) == ["partner detail.land"]
         )
         #expect(try api.broken(.retained, CatalogScene.samples("{'sum':5,'land':'fr'}")) == ["partner detail.total"])
+        #expect(try api.broken(.retained, CatalogScene.samples("{'sum':5,'land':'de'}")) == [])
+    }
+
+    @Test(arguments: Kind.allCases) func bothNamesArraysAndNumberedKeysAreChecked(kind: Kind) throws {
+        let api = try CatalogScene(hasTwoCells: false)
+        try api.publish(["{'total':5,'amount':5,'vip':false,'codes':{'200':1}}"], to: kind)
+        try api.subscribe("both", "{'detail':{'$or':[{'total':[9]},{'amount':[9]}]}}", on: kind)
+        try api.subscribe("codes", "{'detail':{'codes':{'200':[7]}}}", on: kind)
+        try api.subscribe("vip", "{'detail':{'$or':[{'total':[9]},{'vip':[true]}]}}", on: kind)
+        try api.subscribe("double", nil, reading: "$events.Data.detail.(total * 2)", on: kind)
+        try api.subscribe("either", nil, reading: "$events.Data.detail.($exists(amount) ? amount : total)", on: kind)
+        let cases: [(fields: String, broken: [String])] = [
+            ("'amount':1,'codes':{'200':1}", ["double", "vip"]),
+            ("'codes':{'200':1}", ["both", "double", "either", "vip"]),
+            ("'total':[1,2],'codes':{'200':1}", ["double", "either"]), ("'total':1,'codes':{'404':1}", ["codes"]),
+        ]
+        for (fields, broken) in cases {
+            let found = try api.broken(kind, CatalogScene.samples("{'vip':false,\(fields)}"))
+            #expect(found.map { String($0.prefix { $0 != " " }) } == broken, "\(fields)")
+        }
+    }
+
+    @Test func theCheckTellsNothingOfWhatAGrantWithholds() throws {
+        let api = try CatalogScene()
+        let deny = "'Effect':'Deny','Action':'events:CreateSubscriber','Condition':"
+        try api.share(
+            .retained,
+            adding: "'Effect':'Allow','Action':'events:PutEvents'",
+            deny + "{\(GrantScene.hiding("'detail.mail'"))}",
+            deny + "{\(GrantScene.only("{'detail':{'land':['fr']}}"))}"
+        )
+        try api.publish(["{'land':'fr','mail':'m','total':1}"], to: .retained)
+        try api.publish(["{'land':'de'}"], as: "salary", to: .retained)
+        try api.subscribe("probe", "{'detail':{'mail':['x']}}", on: .retained, by: .other)
+        try api.subscribe("mails", "{'detail':{'mail':['x']}}", on: .retained)
+        try api.subscribe("totals", "{'detail':{'total':[2]}}", on: .retained)
+        let (withoutMail, withoutBoth) = (
+            CatalogScene.samples("{'land':'fr','total':1}"), CatalogScene.samples("{'land':'fr'}")
+        )
+        #expect(try api.broken(.retained, withoutMail) == ["mails detail.mail"])
+        #expect(api.text("TestEvents", .retained, withoutMail).contains(#""broken":0"#))
+        #expect(api.text("TestEvents", .retained, withoutBoth).contains(#""broken":1"#))
+        #expect(api.text("TestEvents", .retained, CatalogScene.samples("{}", as: "salary")).contains("salary"))
+    }
+
+    @Test func theCheckTellsNothingOfTypesThatAClassicBusWithholds() throws {
+        let api = try CatalogScene()
+        try api.share(
+            .classic,
+            adding: "'Effect':'Allow','Action':'events:PutEvents'",
+            "'Effect':'Deny','Action':'events:PutRule','Condition':{'StringEquals':{'events:detail-type':'salary'}}"
+        )
+        for type in ["order", "salary"] {
+            try api.publish(["{}"], as: type, to: .classic)
+            #expect(
+                api.text("TestEvents", .classic, CatalogScene.samples("{}", as: type)).contains(type)
+                    == (type == "salary")
+            )
+        }
     }
 }

@@ -85,13 +85,17 @@ import Testing
     @Test func onlyWhatASubscriberReliesOnCounts() throws {
         let grant = try GrantScene()
         grant.limit(GrantScene.hiding("'detail.email'"), GrantScene.only("{'detail':{'region':['eu']}}"))
-        let none = "'id':['none']"
+        let (none, afterChange) = ("'id':['none']", "{'detail':{'last':[true]}}")
         let cases: [(fields: String, broken: [String])] = [
             (GrantScene.filter(Self.onTotal), ["Data.detail.total number absent"]),
             (
-                GrantScene.filter("{\(none)}") + Self.expression("$events.Data.detail.items.sku"),
+                GrantScene.filter(afterChange) + Self.expression("$events.Data.detail.items[0].sku"),
                 ["Data.detail.items.sku string number"]
             ),
+            (GrantScene.filter("{\(none)}") + Self.expression("$events.Data.detail.total"), []),
+            (GrantScene.filter("{\(none),'detail':{'total':[7]}}"), []),
+            (GrantScene.filter("{'detail':{'$or':[{'total':[7]},{'amount':[7]}]}}"), []),
+            (GrantScene.filter(afterChange) + Self.expression("$events.Data.detail.(amount ?? total)"), []),
             (GrantScene.filter("{\(none)}") + Self.expression("$exists($events.Data.detail.total)"), []),
             (GrantScene.filter("{\(none),'detail':{'total':[{'exists':false}]}}"), []),
             (GrantScene.filter("{'detail-type':[{'prefix':'refund'}],'detail':{'total':[7]}}"), []),
@@ -103,12 +107,36 @@ import Testing
         let old = "'region':'eu','total':1,'items':[{'sku':'a'}],'email':'e','kept':'k'"
         try grant.put("{\(old)}")
         try grant.put("{\(old),'note':'n'}", times: 99)
-        try grant.put("{'region':'eu','items':[{'sku':1}],'kept':'k'}", times: 20)
+        let new = "'region':'eu','amount':1,'items':[{'sku':1}],'kept':'k'"
+        try grant.put("{\(new)}", times: 20)
+        grant.scene.wait(5)
+        try grant.put("{\(new),'last':true}")
         try grant.put("{'region':'us'}", times: 20)
         grant.scene.wait(10)
         for (index, one) in cases.enumerated() {
             #expect(fields(in: try status(grant, "s\(index)")) == one.broken, "\(one.fields)")
         }
+    }
+
+    @Test func onlyTheOwnerIsToldOfAFieldThatAGrantReads() throws {
+        let grant = try GrantScene()
+        grant.limit(GrantScene.showing("'detail.id'"), GrantScene.only("{'detail':{'region':['eu']}}"))
+        try listen(grant.scene)
+        try grant.subscribe("s")
+        try grant.put("{'region':'us'}", times: 100)
+        try grant.put("{'area':'eu'}", times: 20)
+        grant.scene.wait(50)
+        let told = try grant.received("notices", by: .owner)
+        #expect(told.map { $0.contains("'field':'Data.detail.region'") && $0.contains("'readBy':'grant'") } == [true])
+        #expect(try grant.received("notices") == [] && fields(in: status(grant, "s")) == [])
+        #expect(!grant.text("inspect:ListBusSubscribers", "'bus':'\(grant.bus)'").contains("detail.region"))
+        grant.scene.wait(60)
+        grant.scene.restart(.owner)
+        grant.scene.wait(20)
+        #expect(try states(grant.scene) == [["broken"], []])
+        grant.limit(GrantScene.only("{'detail':{'area':['none']}}"))
+        grant.scene.wait(20)
+        #expect(try states(grant.scene) == [[], []])
     }
 
     @Test(arguments: [false, true])
