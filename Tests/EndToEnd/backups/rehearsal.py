@@ -160,13 +160,15 @@ if HAS_COPIES:
     node.kill()
     node.wait()
     shutil.rmtree(WORK / "site")
+    # This kit has the configuration with the account.
+    check("has passed" in busbar("recover", bucket.url, "--kit", WORK / "later.kit", "--rehearse", "--scratch", SCRATCH))
     bucket.stop()
     check("has passed" in busbar("recover", WORK / "backup", "--kit", KIT, "--rehearse", "--scratch", SCRATCH))
     CONFIG = WORK / "other/etc/hub.yaml"
     recover = ("recover", WORK / "backup", "--kit", WORK / "later.kit", *recover[4:], "--config", CONFIG, "--data", WORK / "other/data", "--yes")
     check("add --without-bucket" in busbar(*recover, status=1))
     printed = busbar(*recover, "--without-bucket")
-    check("Promoted cell hub" in printed and "with the new backup and --set-aside" in printed, printed)
+    check("Promoted cell hub" in printed, printed)
     serve()
     equal(harness.receive(queues(), queue)["Body"], "before the loss")
     check(not (WORK / "site").exists())

@@ -1,6 +1,7 @@
 """Commands follow the group's record instead of their machine's files, and one command removes a cell. The argument selects the scenario."""
 
 import json
+import re
 import sys
 
 import cluster
@@ -56,9 +57,19 @@ def removal():
     expect_events(tenant, host, 7)
 
     part("the next cell gets another name")
+    file = host.etc / "busbar/hub.yaml"
+    before = file.read_text()
     host.run("busbar cluster grow --cells 2 --start", 240)
     check(host.runs("hub-c"))
     equal(usage(host), {A: 3, B: 7})
+
+    part("both cells start with the file from before the growth, and with one that has no group")
+    for text in (before, re.sub(r"(?m)^group:.*\n(?: .*\n)*", "", before)):
+        host.kill()
+        file.write_text(text)
+        host.run("systemctl start busbar@hub busbar@hub-c")
+        eventually("both cells serve", lambda: host.attempt("busbar tenant usage")[0])
+        equal([status(host, cell)["group"] for cell in ("hub", "hub-c")], [["hub", "hub-c"]] * 2)
 
 
 def machines():
