@@ -149,7 +149,14 @@ final class MemberDoctor {
         state.withState { [node = setup.configuration.node] state -> [Finding] in
             let remedy =
                 "The cell's value is in effect. Make the file agree, or submit it with `busbar config reload --overwrite` there."
-            return state.differences.map { Finding(.warning, "settings", node, $0, remedy: remedy) }
+            let earlier: [String] = state.earlierEdits.compactMap(\.entry)
+            let confirm: String =
+                "The file is an earlier version, so the cell's value is in effect. To apply the file, run \(ReloadRefusal.confirmation) there."
+            let differences: [Finding] = state.differences.map { line in
+                let isEarlier: Bool = earlier.contains { line.hasPrefix($0 + ":") }
+                return Finding(.warning, "settings", node, line, remedy: isEarlier ? confirm : remedy)
+            }
+            return differences
                 + state.writeFailures.map {
                     Finding(.warning, "configuration", node, $0, remedy: "Let the user of the node write the file.")
                 }

@@ -201,6 +201,17 @@ leader = cell.await_active([second, third])
 settle()
 harness.put(leader.service("events"), *[harness.entry(n, source="other") for n in range(20)])
 
+part("an earlier file does not, until it is confirmed")
+for one in (second, third):
+    del one.extra["limits"]
+    restart(one)
+    until("it names the remedy", lambda m=one: any("config reload --yes" in line.get("difference", "") for line in m.log()))
+equal(third.run("config", "get", "limits.entriesPerPutEvents"), "20\n")
+check(any("config reload --yes" in finding.get("remedy", "") for finding in third.get("/doctor")["findings"]))
+del first.extra["limits"]
+check("applied: limits.entriesPerPutEvents" in third.run("config", "reload", "--yes"))
+leader = cell.await_active()
+
 part("a standby's list that revokes the leader reaches the cell through the other standby")
 holder, other = cell.others(leader)
 for one in cell.members:

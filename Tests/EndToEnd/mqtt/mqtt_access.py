@@ -154,7 +154,8 @@ check("restart" not in reload(), "a restart is needed")
 expect_problem("password", "mqtt.brokers")
 until("the broker sees the close", lambda: f"Client {client} " in secure.log(), 90)
 node.extra["mqtt"] = {"brokers": grants}
-reload()
+node._write_configuration()
+node.run("config", "reload", "--yes")
 expect_flow("password", secure, "granted again")
 node.stop()
 

@@ -51,9 +51,31 @@ def test_a_grant_in_use_is_withdrawn_by_a_file_but_a_command_asks(node):
     harm = f"account {A} would lose targets that depend on `services`"
     ask(node, "config", "unset", "services", status=64, says=f"Outage: {harm}")
     del node.extra["services"]
+    node.extra["quotas"] = {"queues": 7}
     node._write_configuration()
     ask(node, "config", "reload", says=f"Note: {harm}")
     assert ask(node, "config", "get", "services") == ""
+
+
+def settings_findings(node):
+    return [finding["remedy"] for finding in node.get("/doctor")["findings"] if finding["check"] == "settings"]
+
+
+def test_a_single_node_takes_an_earlier_file_only_with_a_confirmation(node):
+    remedy = "busbar config reload --yes"
+    node.extra["quotas"] = {"queues": 7}
+    assert node.ask_to_reload()[0] == 0
+    del node.extra["quotas"]
+    status, output = node.ask_to_reload()
+    assert (status, "quotas.queues: not applied, because this is an earlier version" in output, remedy in output) == (1, True, True), output
+    node.stop()
+    node.start()
+    assert ask(node, "config", "get", "quotas.queues") == "7\n"
+    assert any(remedy in line.get("difference", "") for line in node.log())
+    assert [remedy in text for text in settings_findings(node)] == [True]
+    assert node.metrics()["busbar_reload_refused"] == 1
+    ask(node, *remedy.split()[1:], says="applied: quotas.queues")
+    assert (ask(node, "config", "get", "quotas.queues"), settings_findings(node), node.ask_to_reload()[0]) == ("", [], 0)
 
 
 def test_a_cell_holds_back_a_lockout_on_every_route(cell):

@@ -44,7 +44,7 @@ import Testing
     }
 
     private func save() throws {
-        for change in settings.unsaved { rows[change.key] = change.value }
+        for change in try settings.unsaved() { rows[change.key] = change.value }
         try settings.noteSaved()
     }
 
@@ -53,6 +53,15 @@ import Testing
         _ = try settings.resume(from: entries, at: now)
         try save()
     }
+
+    private func reload(_ text: String, isConfirmed: Bool = false, except held: [String] = []) throws {
+        let file = try Self.write(text, in: folder).file
+        let reading = try ConfigurationFile.read(TextFile.read(file), file: file, environment: [:])
+        settings.take(reading, isConfirmed: isConfirmed, except: held, at: now)
+        try save()
+    }
+
+    private var refused: [String] { settings.refusals.compactMap(\.entry) }
 
     private func run(_ command: SettingsCommand) throws {
         settings = settings.accepting(try settings.editor.draft(command, on: settings.state, by: "user ada", at: now))
@@ -69,10 +78,55 @@ import Testing
         return node
     }
 
-    @Test func aNodeThatUsesOnlyItsFileStoresNothing() throws {
+    @Test func aNodeThatUsesOnlyItsFileFollowsItAfterARestore() throws {
         try start("maximumHops: 2")
         try start("maximumHops: 3")
-        #expect(rows.isEmpty && node.maximumHops == 3)
+        #expect(node.maximumHops == 3 && settings.state.ledger == SettingsLedger())
+        try FileManager.default.removeItem(atPath: marker)
+        try start("maximumHops: 2")
+        #expect(node.maximumHops == 2 && refused.isEmpty)
+    }
+
+    @Test func anEarlierFileAppliesOnlyWithAConfirmation() throws {
+        try start("maximumHops: 2")
+        try reload("maximumHops: 3\nquotas: {queues: 7}")
+        for step in [{ try self.reload("maximumHops: 2") }, { try self.start("maximumHops: 2") }] {
+            try step()
+            #expect(node.maximumHops == 3 && node.accountQuotas.count == 1)
+            #expect(refused == ["maximumHops", "quotas.queues"] && settings.refusals[0].needsConfirmation)
+        }
+        try set("regions", "[eu-west-1]")
+        try start("maximumHops: 2")
+        #expect(node.maximumHops == 3, "a command confirms nothing else")
+        try reload("maximumHops: 2", isConfirmed: true)
+        try start("maximumHops: 2")
+        #expect(node.maximumHops == 2 && node.accountQuotas.isEmpty && refused.isEmpty)
+    }
+
+    @Test func anEditThatWasHeldBackAppliesAtTheNextStart() throws {
+        try start("")
+        try reload("maximumHops: 1\nquotas: {queues: 7}", except: ["maximumHops"])
+        #expect(node.maximumHops == 16 && node.accountQuotas.count == 1)
+        try start("maximumHops: 1\nquotas: {queues: 7}")
+        #expect(node.maximumHops == 1 && refused.isEmpty)
+    }
+
+    @Test func anEarlierFileKeepsACopyOutOfTheBucket() throws {
+        try start("")
+        try start("offsite: {url: 'file:///mnt/a'}")
+        try reload("")
+        #expect(node.offsite != nil && refused == ["offsite.url"])
+        try start("")
+        try reload("")
+        #expect(node.offsite == nil && refused.isEmpty)
+    }
+
+    @Test func aNodeThatLeavesACellForgetsItsFormerFiles() throws {
+        try start("maximumHops: 2")
+        try start("maximumHops: 3")
+        rows["cell-state/entry/cell/members"] = Array("1 2".utf8)
+        try start("maximumHops: 2")
+        #expect(node.maximumHops == 2 && refused.isEmpty)
     }
 
     @Test func aCommandOutlastsRestartsUntilTheFileHasAnotherValue() throws {
@@ -82,7 +136,7 @@ import Testing
         try start("maximumHops: 2\nregions: [eu-west-1]")
         #expect(node.maximumHops == 3 && node.regions == ["eu-west-1"] && settings.overridden == ["maximumHops"])
         try start("")
-        #expect(node.maximumHops == 3)
+        #expect(node.maximumHops == 3 && refused.isEmpty)
         try start("maximumHops: 5")
         #expect(node.maximumHops == 5 && settings.overridden.isEmpty)
         #expect(settings.state.settingsHistory.map(\.name) == ["maximumHops", "regions", "regions", "maximumHops"])

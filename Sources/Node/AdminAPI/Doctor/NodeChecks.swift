@@ -40,6 +40,11 @@ package struct NodeChecks: Sendable {
             let problem = "changed settings are not in use: \(keys.joined(separator: ", "))"
             findings.append(Finding(.warning, "configuration", node, problem, remedy: "Restart the node."))
         }
+        // In a cell, another member may have confirmed them since.
+        for refusal in lastReload?.refused ?? [] where refusal.needsConfirmation && configuration.cellMembers == nil {
+            let problem: String = "\(refusal.entry ?? "an edit") in \(refusal.file) needs a confirmation"
+            findings.append(Finding(.warning, "settings", node, problem, remedy: "It is \(refusal.reason)."))
+        }
         if let cells = written?.group?.cells, cells != configuration.group?.cells {
             let problem: String = "it has not divided its machine among the cells \(cells.joined(separator: ", ")) yet"
             let remedy: String =

@@ -20,12 +20,6 @@ struct MemberReload: Sendable {
     private let listeners: [CertificateStore]
     private var knownReloads: Int = 0
 
-    /// With another value of one of these, the process might not find its data or fail to listen.
-    private static let fixed: [String] = [
-        "cell", "node", "data", "trustDomain", "listeners", "monitoring", "webhooks", "admin.host", "admin.port",
-        "peers.host", "peers.port", "enrollment.host", "enrollment.port", "group.port",
-    ]
-
     init(_ loaded: LoadedConfiguration, running: NodeConfiguration, _ own: LocalReload, peers: CertificateStore) {
         (lastGood, configuration, self.own, self.peers) = (loaded, running, own, peers)
         listeners = own.listeners.certificates
@@ -39,7 +33,9 @@ struct MemberReload: Sendable {
         report.needsRestart.removeAll(where: SharedSettings.covers)
         guard let loaded = try? LoadedConfiguration(lastGood.file) else { return reading }
         configuration.identities = loaded.configuration.identities
-        guard !report.needsRestart.contains(where: { Self.fixed.contains(where: $0.isWithin) }) else { return reading }
+        guard !report.needsRestart.contains(where: { SettingDeclaration.of($0)?.reload == .fixed }) else {
+            return reading
+        }
         let peers = configuration.cluster?.peers
         (lastGood, configuration) = (loaded, loaded.configuration)
         if let peers { configuration.cluster?.peers = peers }

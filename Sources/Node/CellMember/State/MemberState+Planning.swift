@@ -10,6 +10,8 @@ struct ReloadPreview: Codable, Sendable {
 
     var edits: [StateEdit]
     var overwrites: Bool
+    /// The settings that need a confirmation, because the file is an earlier version. A member of 0.5.0 does not send it.
+    var earlier: [String]?
 }
 
 /// Plans changes of the shared settings, and holds back those that are harmful and not confirmed.
@@ -24,7 +26,11 @@ extension MemberState {
         guard let state else { throw AdminRefusal("this member has not heard from a leader yet", status: 503) }
         try refresh()
         let edits: [StateEdit] = overwrites ? files.overwriting(state) : files.edits
-        return ReloadPreview(edits: edits.filter { EntryKind.isConfigured($0.key) }, overwrites: overwrites)
+        return ReloadPreview(
+            edits: edits.filter { EntryKind.isConfigured($0.key) },
+            overwrites: overwrites,
+            earlier: overwrites ? nil : earlierEdits.compactMap(\.entry)
+        )
     }
 
     /// On the leader. Any reload submits the edits of the leader's files first.
@@ -34,6 +40,7 @@ extension MemberState {
         var plan: ChangePlan = ChangePlan(try leader.node.harms(from: former, to: edited), from: .edit)
         let harms: [SettingsChange.Harm] = try leader.node.harms(from: edited, to: applying(preview.edits, to: edited))
         plan.merge(ChangePlan(harms, from: preview.overwrites ? .command : .edit))
+        plan.noteEarlierFile(changing: preview.earlier ?? [])
         return plan
     }
 

@@ -49,6 +49,7 @@ final class MemberState {
     private(set) var writeFailures: [String] = []
     /// Revocation lists of a standby that cannot reach the leader, until the cell has them.
     private var relayedLists: [String: String] = [:]
+    private var loggedEarlierEdits: [ReloadRefusal] = []
     private var lastResolved: CellConfiguration?
     private var fingerprint: [Int] = []
     /// When to look again whether a problem is solved; nil without a problem.
@@ -133,8 +134,9 @@ final class MemberState {
             submission.edits = files.edits.filter { $0.key == EntryKind.ringKey }
         }
         if due == .start {
-            standing.proposals = files.edits.filter { EntryKind.isConfigured($0.key) } + files.initialProposals
+            standing.proposals = files.proposals(for: state)
             submission.proposals = standing.proposals
+            logEarlierEdits()
         } else if due == .overwrite {
             for index in submission.edits.indices { submission.edits[index].since = nil }
             submission.dropsUnusedLists = true
@@ -146,6 +148,15 @@ final class MemberState {
             submission.edits += files.plainEdits(inputs, submitted, for: state)
         }
         return StateRequest(version: version, submission: submission)
+    }
+
+    /// A start does not propose them, so no verdict names them.
+    private func logEarlierEdits() {
+        let found: [ReloadRefusal] = earlierEdits
+        for edit in found where !loggedEarlierEdits.contains(edit) {
+            log.warning("the settings differ from the file", metadata: ["difference": "\(edit)"])
+        }
+        loggedEarlierEdits = found
     }
 
     private var intents: [FileSource: FileInput.Intent] {
@@ -257,6 +268,8 @@ final class MemberState {
     var overridden: [String] { state?.overridden(in: files.settings) ?? [] }
 
     var differences: [String] { state.map(files.differences) ?? [] }
+
+    var earlierEdits: [ReloadRefusal] { state.map { files.earlierEdits(for: $0) } ?? [] }
 
     private var presentFingerprint: [Int] { files.fingerprint + [local.certificateReloads] }
 }

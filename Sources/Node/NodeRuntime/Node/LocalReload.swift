@@ -18,9 +18,8 @@ package struct LocalReload: Sendable {
     private var settings: FileSettings
     private var needsRestart: [String] = []
 
-    private static let logSettings: [String] = ["log.level", "log.format"]
-    private static let certificateFiles: [String] = ["certificate", "key", "roots", "revocationLists"].map {
-        "peers.\($0)"
+    private static let certificateFiles: [String] = SettingDeclaration.names {
+        $0.scope == .node && $0.reload == .liveWithPeers
     }
 
     package init(
@@ -63,7 +62,7 @@ package struct LocalReload: Sendable {
             report.applied += listeners.gate.apply(reading)
             if reading.isSound("log") {
                 log.values = LogSettings.values(reading.configuration)
-                report.applied += settings.take(Self.logSettings, from: reading.configuration.settings)
+                report.applied += settings.take(["log"], from: reading.configuration.settings)
             }
             needsRestart = changesNeedingRestart(reading)
         }
@@ -72,18 +71,13 @@ package struct LocalReload: Sendable {
     }
 
     private func changesNeedingRestart(_ reading: ConfigurationFile.Reading) -> [String] {
-        var live =
-            Self.logSettings + [
-                "identities", "quotas", "services", "issuers", "serviceEvents", "partners", "schedules", "admin.users",
-                "admin.allowedHosts", "encryption", "mqtt", "networks", "offsite",
-            ]
+        var live: [SettingDeclaration.Reload?] = [.live]
         if certificates != nil, reading.tree["peers"] != nil {
-            live += Self.certificateFiles + ["cells", "relay"]
-            // A node becomes an edge, or ceases to be one, only with a restart.
-            if cluster?.uplink != nil, reading.tree["uplink"] != nil { live.append("uplink.seeds") }
+            live.append(.liveWithPeers)
+            if cluster?.uplink != nil, reading.tree["uplink"] != nil { live.append(.liveOnEdge) }
         }
         var places = settingsAtStart.changes(to: reading.configuration.settings).filter { place in
-            !live.contains { place.isWithin($0) } && !place.hasSuffix(".tls.clientRevocationLists")
+            !live.contains(SettingDeclaration.of(place)?.reload) && !place.hasSuffix(".tls.clientRevocationLists")
                 && !reading.problems.contains {
                     $0.path.isWithin(place) || ($0.isUnknownKey && place.isWithin($0.path))
                 }

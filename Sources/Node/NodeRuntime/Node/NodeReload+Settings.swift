@@ -36,12 +36,15 @@ extension NodeReload {
             _ = await run()
             return
         }
-        var report: ReloadReport = ReloadReport(time: .system)
+        var report = ReloadReport(time: .system, refused: shared.refusals)
         var configuration: NodeConfiguration = shared.editor.own
         await saveSettings(problems: shared.apply(to: &configuration), &report)
         for line in report.notes + report.refused.map(\.description) {
             node.log.warning("the settings differ from the file", metadata: ["difference": "\(line)"])
         }
+        guard !shared.refusals.isEmpty else { return }
+        // For the doctor and the alert.
+        try await node.eventLoop.submit { [core = node.core, report] in core.value.admin.reloads.last = report }.get()
     }
 
     /// Stores the edits of the file. If that fails, they are in force all the same, and the next reload or start stores them.
@@ -54,7 +57,7 @@ extension NodeReload {
     }
 
     private func saved(_ settings: SingleNodeSettings) async throws -> SingleNodeSettings {
-        let rows: [ConfigurationChange] = settings.unsaved
+        let rows: [ConfigurationChange] = try settings.unsaved()
         if !rows.isEmpty { try await node.core.perform { $0.store.configure(rows, completion: $1) } }
         return try await NIOThreadPool.singleton.runIfActive {
             var settings: SingleNodeSettings = settings
@@ -81,16 +84,22 @@ extension NodeReload {
     func preview(_ command: SettingsCommand?) async throws -> ChangePlan {
         try await NIOThreadPool.singleton.runIfActive { [self] in
             if let command { return try plan(command, by: "", isDraining: false).consequences }
-            var edited: SingleNodeSettings = shared
+            let reading: ConfigurationFile.Reading
             do {
                 let environment: [String: String] = ProcessInfo.processInfo.environment
                 let text: String = try ConfigurationFile.text(file)
-                edited.take(try ConfigurationFile.read(text, file: file, environment: environment), at: .system)
+                reading = try ConfigurationFile.read(text, file: file, environment: environment)
             } catch {
                 // The reload reports the error, and changes no setting.
                 return ChangePlan()
             }
-            return ChangePlan(try node.harms(from: shared.state, to: edited.state), from: .edit)
+            var edited: SingleNodeSettings = shared
+            edited.take(reading, at: .system)
+            let earlier: [String] = edited.refusals.compactMap(\.entry)
+            edited.take(reading, isConfirmed: true, at: .system)
+            var consequences = ChangePlan(try node.harms(from: shared.state, to: edited.state), from: .edit)
+            consequences.noteEarlierFile(changing: earlier)
+            return consequences
         }
     }
 

@@ -94,7 +94,7 @@ struct NodeReload: Sendable {
     }
 
     /// Reloads, and writes to the log what was applied, what was refused and what needs a restart. Harmful edits of the
-    /// shared settings are held back unless they are confirmed.
+    /// shared settings, and those of an earlier file, are held back unless they are confirmed.
     mutating func run(isConfirmed: Bool = false) async -> ReloadReport {
         let prepared = try? await NIOThreadPool.singleton.runIfActive { [self] in
             var next = self
@@ -143,12 +143,12 @@ struct NodeReload: Sendable {
         let reading = local.run(&report) { [self] reading in
             var reading: ConfigurationFile.Reading = reading
             if !isConfirmed { held = refusals(in: reading) }
-            next.take(reading, except: held.compactMap(\.entry), at: .system)
+            next.take(reading, isConfirmed: isConfirmed, except: held.compactMap(\.entry), at: .system)
             _ = next.apply(to: &reading.configuration)
             return reading
         }
         shared = next
-        report.refused += held
+        report.refused += held + shared.refusals
         var inForce: NodeConfiguration = shared.editor.own
         let problems: [String] = shared.apply(to: &inForce)
         if let reading, reading.isSound("offsite") {

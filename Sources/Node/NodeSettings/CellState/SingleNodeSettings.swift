@@ -9,23 +9,26 @@ package struct SingleNodeSettings: Sendable {
     /// The rows that ``resume(from:at:)`` needs.
     package static let rows: [String] = keys.map { CellState.entryPrefix + $0 }
     /// A single node removes the entry of the members, so that a later cell does not take its store for a backup.
-    private static let keys: [String] = [SettingsLedger.key, SettingChange.key, CellState.membersKey]
+    private static let keys: [String] = [
+        SettingsLedger.key, SettingsMemory.key, SettingChange.key, CellState.membersKey,
+    ]
 
-    package private(set) var state: CellState
+    package private(set) var state = CellState()
     package private(set) var editor: SettingsEditor
     /// Why the store could not be read before it was opened. Opening it reports any corruption.
     package private(set) var earlyFailure: String?
+    /// The edits that are not applied, because the file is an earlier version.
+    package private(set) var refusals: [ReloadRefusal] = []
     /// The entries with which the node has started.
-    private let initial: [String: String]
+    private var initial: [String: String] = [:]
     /// What the store has of ``keys``.
     private var stored: CellState = CellState()
-    /// The entries of the file, without the edits that are held back.
-    private var inFile: [String: String]
+    private var memory = SettingsMemory(in: CellState())
     /// The entries of the file as it is.
     private var written: [String: String]
     private var isRestored: Bool
 
-    /// No backup has this file, so a store with a ledger and without the file was restored.
+    /// No backup has this file, so a store with settings and without the file was restored.
     private static func marker(in data: String) -> String { data + "/settings.seen" }
 
     /// For a restore into a directory that has served before.
@@ -40,7 +43,7 @@ package struct SingleNodeSettings: Sendable {
         var early: CellState = CellState()
         var failure: String?
         do {
-            early = try StoredSettings.read([SettingsLedger.key], in: data)
+            early = try StoredSettings.read([SettingsLedger.key, SettingsMemory.key, CellState.membersKey], in: data)
         } catch {
             failure = "\(error)"
         }
@@ -59,29 +62,53 @@ package struct SingleNodeSettings: Sendable {
             own: loaded.configuration,
             secrets: secrets
         )
-        let entries: [String: String] = SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }
-        inFile = entries
-        written = entries
+        written = SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }
         self.isRestored = isRestored
-        state = CellState(single: stored, file: SettingKey.settings(in: entries), isRestored: isRestored, at: time)
+        start(with: stored, at: time)
         initial = state.entries
+    }
+
+    /// The ledger decides what a restored node takes from its file.
+    private mutating func start(with stored: CellState, at time: Timestamp) {
+        memory = SettingsMemory(in: stored)
+        remember(isRestored ? .confirm : .apply, except: [], exempt: SharedOffsite.locationKeys, stored.ledger)
+        state = CellState(single: stored, file: memory.settings, isRestored: isRestored, at: time)
+    }
+
+    private mutating func remember(
+        _ intent: FileInput.Intent,
+        except held: [String],
+        exempt: [String],
+        _ ledger: SettingsLedger
+    ) {
+        // These edits leave the value that a command has set.
+        let idle: [String] = ledger.held.filter { written[$0.key] == nil || written[$0.key] == $0.value }.map(\.key)
+        let reasons: [String: String] = memory.take(written, intent, except: held, exempt: exempt + idle)
+        let file: String = editor.file
+        refusals = reasons.sorted { $0.key < $1.key }.map {
+            ReloadRefusal(file: file, entry: SettingKey.name(of: $0.key), reason: $0.value)
+        }
     }
 
     /// Takes the ``rows`` of the open store. Returns whether they change a setting with which the node has started.
     package mutating func resume(from rows: [ConfigurationEntry], at time: Timestamp) throws -> Bool {
         let former: CellState = state
         stored = try CellState(rows: rows)
-        state = CellState(single: stored, file: SettingKey.settings(in: inFile), isRestored: isRestored, at: time)
+        start(with: stored, at: time)
         return state.settings != former.settings || state.ledger.bucketAccess != former.ledger.bucketAccess
     }
 
-    /// Takes the edits of the file. A section with an error counts as unchanged, and so do the settings in `except`.
-    package mutating func take(_ reading: ConfigurationFile.Reading, except held: [String] = [], at time: Timestamp) {
-        let former: [String: String] = inFile
-        written = SharedSettings.entries(of: reading, former: former)
-        inFile = written
-        for key in held.map(SettingKey.entry) { inFile[key] = former[key] }
-        state = CellState(single: state, file: SettingKey.settings(in: inFile), isRestored: false, at: time)
+    /// Takes the edits of the file. A section with an error counts as unchanged, and so do the settings in `except`. An earlier
+    /// version of the file needs a confirmation.
+    package mutating func take(
+        _ reading: ConfigurationFile.Reading,
+        isConfirmed: Bool = false,
+        except held: [String] = [],
+        at time: Timestamp
+    ) {
+        written = SharedSettings.entries(of: reading, former: written)
+        remember(isConfirmed ? .confirm : .apply, except: held.map(SettingKey.entry), exempt: [], state.ledger)
+        state = CellState(single: state, file: memory.settings, isRestored: false, at: time)
         var secrets: MemberSecrets = editor.secrets
         _ = secrets.learn(reading.configuration)
         var own: NodeConfiguration = editor.own
@@ -118,7 +145,7 @@ package struct SingleNodeSettings: Sendable {
     }
 
     /// The settings of the file that are not in force.
-    package var overridden: [String] { state.overridden(in: SettingKey.settings(in: inFile)) }
+    package var overridden: [String] { state.overridden(in: memory.settings) }
 
     /// The settings of a state that the node would use only after a restart.
     package func pending(in state: CellState) -> [String] {
@@ -129,17 +156,24 @@ package struct SingleNodeSettings: Sendable {
     package func accepting(_ draft: SettingsDraft) -> SingleNodeSettings {
         var next: SingleNodeSettings = self
         next.state = draft.state
-        next.state.ledger.file = SettingKey.settings(in: inFile)
+        next.state.ledger.file = memory.settings
         return next
     }
 
-    /// What the store lacks.
-    package var unsaved: [ConfigurationChange] { stored.rowChanges(to: state, keys: Self.keys) }
+    /// What the store should have of ``keys``.
+    private func wanted() throws -> CellState {
+        var wanted = CellState(entries: state.entries.filter { Self.keys.contains($0.key) })
+        wanted.entries[SettingsMemory.key] = try memory.text()
+        return wanted
+    }
 
-    /// Call it when the store has ``unsaved``.
+    /// What the store lacks.
+    package func unsaved() throws -> [ConfigurationChange] { stored.rowChanges(to: try wanted(), keys: Self.keys) }
+
+    /// Call it when the store has ``unsaved()``.
     package mutating func noteSaved() throws {
-        stored = CellState(entries: state.entries.filter { Self.keys.contains($0.key) })
-        guard isRestored, state.ledger.file != nil else { return }
+        stored = try wanted()
+        guard isRestored else { return }
         try DurableFile.write("", to: Self.marker(in: editor.own.dataDirectory))
         isRestored = false
     }

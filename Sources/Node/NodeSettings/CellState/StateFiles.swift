@@ -10,7 +10,7 @@ package struct StateFiles: Sendable {
     /// The configuration file as it was last read without errors.
     private var tree: FileNode
     package let file: String
-    /// What the edits of the configuration file and of the key ring would change in the cell.
+    /// What the edits of the configuration file and of the key ring would change in the cell, if they were confirmed.
     package private(set) var edits: [StateEdit] = []
     /// The errors in the files.
     package private(set) var errors: [ReloadRefusal] = []
@@ -84,9 +84,27 @@ package struct StateFiles: Sendable {
         }
         isRead = true
         initialProposals.removeAll { $0.value != found[$0.key] || $0.value == state.entries[$0.key] }
-        // Most members may restart with earlier settings, as after a rollback.
         let configured: [FileInput] = inputs([.accounts: .apply, .settings: .confirm], for: state)
         edits = state.edits(for: configured, ports) + ring.edits(in: found[EntryKind.ringKey], state: state)
+    }
+
+    /// The edits of settings that the cell refuses without a confirmation, because the file is an earlier version.
+    package func earlierEdits(for state: CellState) -> [ReloadRefusal] { refusals(earlierReasons(for: state)) }
+
+    private func earlierReasons(for state: CellState) -> [String: String] {
+        guard edits.contains(where: { FileSource.settings.contains($0.key) }) else { return [:] }
+        var next: CellState = state
+        return next.take(inputs([.settings: .apply], for: state), by: "", at: .zero, ports)
+    }
+
+    /// What a member proposes at its start.
+    package func proposals(for state: CellState) -> [StateEdit] {
+        let earlier: [String: String] = earlierReasons(for: state)
+        let own: [StateEdit] = edits.filter { edit in
+            EntryKind.isConfigured(edit.key)
+                && (earlier[edit.key] == nil || SharedOffsite.locationKeys.contains(edit.key))
+        }
+        return own + initialProposals
     }
 
     package mutating func readKeys() {

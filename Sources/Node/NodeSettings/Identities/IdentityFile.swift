@@ -82,7 +82,7 @@ package struct IdentityFile: Codable, Equatable, Sendable {
     }
 
     /// The most keys of a principal: two, so that one can replace the other while both work.
-    static let keysPerPrincipal = 2
+    static let keysPerPrincipal: Int = AccountReader.keysPerUser
 
     var version = 1
     /// The version of a cell's identities that a member has last written into the file.

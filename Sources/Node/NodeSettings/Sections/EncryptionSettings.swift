@@ -17,21 +17,6 @@ package struct EncryptionSettings: Equatable, Sendable {
     package init(rootKey: RootKeySource, previousRootKeys: [RootKeySource] = []) {
         (self.rootKey, self.previousRootKeys) = (rootKey, previousRootKeys)
     }
-
-    /// Reads this section alone, so that errors in others do not matter. Nil if the file does not have it.
-    ///
-    /// - Throws: ``ConfigurationFile/Invalid``.
-    package static func load(from file: String) throws -> EncryptionSettings? {
-        let node = try ConfigurationFile.root(of: ConfigurationFile.text(file), file: file)
-        let problems = ConfigurationReader.Problems(folder: FileFolder(of: file))
-        let root = ConfigurationReader(node, path: "", problems: problems)
-        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
-        let settings = EncryptionReader(data: root.path("data"), environment: environment).read(root)
-        guard problems.remarks.isEmpty else {
-            throw ConfigurationFile.Invalid(file: file, problems: problems.remarks.map(\.description))
-        }
-        return settings
-    }
 }
 
 /// Who holds a root key.

@@ -12,24 +12,6 @@ package struct OffsiteSettings: Equatable, Sendable {
     package var standby: [String] = []
 
     package init(bucket: BucketSettings) { self.bucket = bucket }
-
-    /// Reads this section and `proxy` alone, so that errors in others do not matter. Nil if the file does not have it.
-    ///
-    /// - Throws: ``ConfigurationFile/Invalid``.
-    package static func load(from file: String) throws -> OffsiteSettings? {
-        let node = try ConfigurationFile.root(of: ConfigurationFile.text(file), file: file)
-        let problems = ConfigurationReader.Problems(folder: FileFolder(of: file))
-        let root = ConfigurationReader(node, path: "", problems: problems)
-        let environment = TenantFiles.environment(ProcessInfo.processInfo.environment, beside: file)
-        let proxy = ProxyReader.read(root.nested("proxy"), environment)
-        var isSuspended: Bool = false
-        let settings = OffsiteReader(data: root.path("data"), environment: environment, proxy: proxy)
-            .read(root, isSuspended: &isSuspended)
-        guard problems.remarks.isEmpty else {
-            throw ConfigurationFile.Invalid(file: file, problems: problems.remarks.map(\.description))
-        }
-        return settings
-    }
 }
 
 /// Where a bucket is, and how to reach it. A directory needs only the URL.

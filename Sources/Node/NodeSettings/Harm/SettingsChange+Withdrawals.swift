@@ -14,55 +14,95 @@ extension SettingsChange {
     /// How a change affects an account's way to a server.
     private enum Reach { case kept, doubtful, lost }
 
-    func withdrawals(in use: CellUse) -> [Harm] {
-        var harms: [Harm] = []
-        func add(_ setting: String, as kind: Harm.Kind = .outage, _ text: String, if isHit: (CellUse.Account) -> Bool) {
-            let hit: [CellUse.Account] = use.accounts.filter(isHit)
-            guard !hit.isEmpty else { return }
-            harms.append(Harm(setting: setting, kind: kind, isWithdrawal: true, text: "\(Self.naming(hit)) \(text)"))
-        }
-        add("accounts", "would be removed") { removedAccounts.contains($0.id) }
-        add("services", "would lose targets that depend on `services`") { account in
+    private static func withdrawal(
+        _ setting: String,
+        _ text: String,
+        as kind: Harm.Kind = .outage,
+        in use: CellUse,
+        if isHit: (CellUse.Account) -> Bool
+    ) -> [Harm] {
+        let hit: [CellUse.Account] = use.accounts.filter(isHit)
+        return hit.isEmpty
+            ? [] : [Harm(setting: setting, kind: kind, isWithdrawal: true, text: "\(naming(hit)) \(text)")]
+    }
+
+    func checkAccounts(_ use: CellUse) -> [Harm] {
+        Self.withdrawal("accounts", "would be removed", in: use) { removedAccounts.contains($0.id) }
+    }
+
+    func checkServices(_ use: CellUse) -> [Harm] {
+        Self.withdrawal("services", "would lose targets that depend on `services`", in: use) { account in
             account.targets.contains {
                 Self.grants($0, to: account.id, before) && !Self.grants($0, to: account.id, after)
             }
         }
+    }
+
+    func checkFunctions(_ use: CellUse) -> [Harm] {
         let functions: Set<String> = Set(before.functions.map(\.function.arn))
             .subtracting(after.functions.map(\.function.arn))
-        add("functions", "would lose targets that depend on `functions`") { account in
+        return Self.withdrawal("functions", "would lose targets that depend on `functions`", in: use) { account in
             account.targets.contains { target in functions.contains { "\(target):".hasPrefix("\($0):") } }
         }
-        add("issuers", "would lose identity providers that depend on `issuers`") { account in
+    }
+
+    func checkIssuers(_ use: CellUse) -> [Harm] {
+        Self.withdrawal("issuers", "would lose identity providers that depend on `issuers`", in: use) { account in
             account.issuers.contains { url in !after.issuers.contains { $0.url == url } }
         }
-        add("partners", "would lose event sources that depend on `partners`") { account in
+    }
+
+    func checkPartners(_ use: CellUse) -> [Harm] {
+        Self.withdrawal("partners", "would lose event sources that depend on `partners`", in: use) { account in
             account.partners.contains { before.partners.owners[$0] != after.partners.owners[$0] }
         }
-        add("serviceEvents", "would lose the events of webhook sources that depend on `serviceEvents`") { account in
+    }
+
+    func checkServiceEvents(_ use: CellUse) -> [Harm] {
+        let text: String = "would lose the events of webhook sources that depend on `serviceEvents`"
+        return Self.withdrawal("serviceEvents", text, in: use) { account in
             !Self.serviceEvents(of: account, before).isSubset(of: Self.serviceEvents(of: account, after))
         }
+    }
+
+    /// One check covers three settings, because each can keep a way open that another closes.
+    func checkNetworks(_ use: CellUse) -> [Harm] {
         let ways: String = ["networks", "endpoints.allowedNetworks", "mqtt"].filter { touches($0) }.map { "`\($0)`" }
             .joined(separator: " and ")
-        add("networks", "would lose access to servers that depend on \(ways)") { reaches(of: $0).contains(.lost) }
-        add("networks", as: .unchecked, "may lose access to servers whose host names or CAs depend on \(ways)") {
+        let lost: [Harm] = Self.withdrawal("networks", "would lose access to servers that depend on \(ways)", in: use) {
+            reaches(of: $0).contains(.lost)
+        }
+        let text: String = "may lose access to servers whose host names or CAs depend on \(ways)"
+        let doubtful: [Harm] = Self.withdrawal("networks", text, as: .unchecked, in: use) {
             reaches(of: $0).contains(.doubtful) && !reaches(of: $0).contains(.lost)
         }
+        return lost + doubtful
+    }
+
+    func checkCells(_ use: CellUse) -> [Harm] {
         let unrouted: Set<AccountID> = Self.routed(before).subtracting(Self.routed(after))
             .subtracting(use.announcedAccounts).subtracting(use.accounts.map(\.id))
-        add("cells", "would lose the route to targets that depend on `cells`") { account in
+        var harms: [Harm] = Self.withdrawal("cells", "would lose the route to targets that depend on `cells`", in: use)
+        { account in
             account.targets.contains { AccountID($0.account).map(unrouted.contains) == true }
         }
         if before.gateway != nil, case let lost = use.relayedAccounts.filter(unrouted.contains), !lost.isEmpty {
             let text: String = "\(ChangePlan.naming(lost)) would lose this gateway, which depends on `cells`"
             harms.append(Harm(setting: "cells", kind: .outage, isWithdrawal: true, text: text))
         }
-        add("quotas", "would exceed `quotas.storedMegabytes`, so new events and messages are refused") {
+        return harms
+    }
+
+    func checkQuotas(_ use: CellUse) -> [Harm] {
+        let refused: String = "would exceed `quotas.storedMegabytes`, so new events and messages are refused"
+        let stored: [Harm] = Self.withdrawal("quotas", refused, in: use) {
             exceeds(.storedMegabytes, bytes: $0.storedBytes, $0)
         }
-        add("quotas", "would exceed `quotas.archivedMegabytes`, so new events are not archived") {
+        let unarchived: String = "would exceed `quotas.archivedMegabytes`, so new events are not archived"
+        let archived: [Harm] = Self.withdrawal("quotas", unarchived, in: use) {
             exceeds(.archivedMegabytes, bytes: $0.archivedBytes, $0)
         }
-        return harms
+        return stored + archived
     }
 
     private func exceeds(_ quota: Quota, bytes: Int, _ account: CellUse.Account) -> Bool {

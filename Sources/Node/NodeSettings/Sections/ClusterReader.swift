@@ -193,6 +193,16 @@ enum ClusterReader {
         peers.queues = reader.map(UplinkReader.queues) ?? defaults.queues
     }
 
+    /// Reads the keys of `peers` that a cell shares from its copy of the file.
+    static func readShared(_ root: ConfigurationReader, into node: inout NodeConfiguration) {
+        let section: ConfigurationReader? = root.nested("peers")
+        if var cluster = node.cluster {
+            readForwarding(section, into: &cluster.peers)
+            node.cluster = cluster
+        }
+        section?.finish()
+    }
+
     private static func readTimes(_ reader: ConfigurationReader, into peers: inout NodeConfiguration.Peers) {
         if let seconds = reader.integer("clockSkewSeconds", in: 0...3_600) { peers.clockSkew = .seconds(seconds) }
         if let hours = reader.integer("revocationStalenessHours", in: 0...87_600) {

@@ -17,7 +17,7 @@ struct SettingName {
     /// Whether a name stands for several settings, such as `quotas` or `endpoints`.
     static func isGroup(_ text: String) -> Bool {
         text.isEmpty || SharedSettings.sections.contains(text)
-            || (SharedSettings.values + SharedOffsite.names).contains { $0.hasPrefix(text + ".") }
+            || SharedSettings.values.contains { $0.hasPrefix(text + ".") }
     }
 
     init(_ text: String) throws(SettingsRefusal) {
@@ -27,7 +27,7 @@ struct SettingName {
         guard !Self.isGroup(text) else { throw SettingsRefusal("\(text) is a section: name one of its keys") }
         let keys: [Substring] = text.split(separator: ".")
         guard SharedSettings.covers(text) else {
-            let closest: String? = Suggestion.closest(to: text, among: SharedSettings.values + SharedOffsite.names)
+            let closest: String? = Suggestion.closest(to: text, among: SharedSettings.values)
             throw SettingsRefusal(
                 "\(text) is not a shared setting\(closest.map { "; did you mean '\($0)'?" } ?? ".") Accounts, and "
                     + "the settings that each node has for itself, are changed in its file"
@@ -69,7 +69,9 @@ struct SettingName {
             guard member.key != members.last?.key else {
                 throw SettingsRefusal("\(member.key.shownKey) stands twice in the value of \(text)")
             }
-            if let kept = SharedSettings.local[entry]?[member.key], kept == nil || kept != member.value.string {
+            if let kept = SettingDeclaration.of(entry)?.localKeys[member.key],
+                kept == nil || kept != member.value.string
+            {
                 let advice: String = kept.map { "write '\($0)'" } ?? "leave it out"
                 throw SettingsRefusal("`\(member.key)` of \(entry) stays in the file of each member: \(advice) here")
             }

@@ -19,8 +19,24 @@ package struct ReloadRefusal: Equatable, Sendable, CustomStringConvertible {
         self.init(file: file, reason: "nothing of this file changes: \(problems.joined(separator: "; "))")
     }
 
+    /// The command that applies what needs a confirmation.
+    package static let confirmation: String = "`busbar config reload --yes`"
+
+    package var needsConfirmation: Bool { reason.hasSuffix(Self.confirmation) }
+
     package var description: String {
         let place = line.map { "\(file) line \($0)" } ?? file
         return "\(place): \(entry.map { "\($0): " } ?? "")\(reason)"
+    }
+}
+
+extension ChangePlan {
+    /// Announces the edits of an earlier file, given the names of their settings. A restart does not apply them.
+    package mutating func noteEarlierFile(changing names: [String]) {
+        guard !names.isEmpty else { return }
+        steps.append(
+            "Note: the configuration is an earlier version, so only \(ReloadRefusal.confirmation) changes "
+                + names.joined(separator: ", ")
+        )
     }
 }

@@ -138,3 +138,8 @@ enum ServiceReader {
         return reader.secret(file: fileKey, variable: variableKey, environment)
     }
 }
+
+extension NodeConfiguration.Service.Credentials {
+    /// For a service of the cell whose key this member lacks. Its deliveries wait.
+    static let missing = Self(id: "", secret: "")
+}

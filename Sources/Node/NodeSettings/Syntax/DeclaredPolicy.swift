@@ -10,12 +10,3 @@ package struct DeclaredPolicy: Sendable {
         document.advice(with: vocabulary).map { "\(place): \($0)" }
     }
 }
-
-extension NodeConfiguration {
-    /// ``warnings``, the likely mistakes of the policies, and rotated secrets that cannot move.
-    package func allWarnings(with vocabulary: PolicyVocabulary) -> [String] {
-        var all: [String] = warnings + declaredPolicies.flatMap { $0.warnings(with: vocabulary) }
-        if let warning: String = secrets.warning { all.append(warning) }
-        return all
-    }
-}

@@ -5,6 +5,8 @@ import EventModel
 import Foundation
 
 enum AccountReader {
+    static let keysPerUser: Int = 2
+
     static func account(
         _ reader: ConfigurationReader,
         _ environment: [String: String]
@@ -70,8 +72,8 @@ enum AccountReader {
                 reader.claim("certificate \(name)", key: "certificates", text)
             }
             keys = reader.list("keys").compactMap { key($0, environment) }
-            if keys.count > IdentityFile.keysPerPrincipal {
-                reader.note("has \(keys.count) keys; a user may have \(IdentityFile.keysPerPrincipal)", key: "keys")
+            if keys.count > keysPerUser {
+                reader.note("has \(keys.count) keys; a user may have \(keysPerUser)", key: "keys")
             }
         case .role:
             declaration.trustPolicy = reader.nested("trust").flatMap { document($0, .trust) }
@@ -157,52 +159,6 @@ extension ConfigurationReader {
         let advice = TypedAccount.meant(by: text).map { ": \"\($0)\"" } ?? ""
         note("must be \(rule)\(advice)", at: value(key), key: key)
         return nil
-    }
-}
-
-extension NodeConfiguration {
-    /// Adds the accounts of the identity file; an account that the configuration declares too gets the principals and keys of
-    /// both.
-    ///
-    /// - Throws: ``ConfigurationFile/Invalid`` with every problem of the file.
-    package mutating func addIdentities(environment: [String: String]) throws {
-        guard let identities else { return }
-        // The store has what commands have made, so a node needs no file.
-        if access(identities.file, F_OK) != 0, errno == ENOENT { return }
-        var problems: [String] = []
-        var sealing: SealingKey?
-        var added: [Account] = []
-        do {
-            if identities.sealingKeyFile != nil || identities.sealingKeyVariable != nil {
-                sealing = try SealingKey(
-                    file: identities.sealingKeyFile,
-                    variable: identities.sealingKeyVariable,
-                    environment: environment
-                )
-            }
-            let file = try IdentityFile.load(identities.file)
-            added = file.accounts(sealing: sealing, problems: &problems)
-            for account in file.accounts {
-                for principal in account.principals {
-                    declaredPolicies += principal.declaredPolicies(
-                        prefix: "\(identities.file): \(principal.arn(in: account)): "
-                    )
-                }
-            }
-        } catch {
-            problems.append("\(error)")
-        }
-        identityAccounts = added
-        accounts.merge(added)
-        problems += accounts.duplicates.map { "accounts \($0)" }
-        // An enrolled node may have been down while its grants changed, and must start to renew its certificate.
-        if let cluster, cluster.peers.registrar == nil {
-            let check = PeerCertificateCheck(cluster, cell: cell, node: node)
-            for account in added where !check.covers(account.id) {
-                obstacles.append("\(identities.file): account \(account.id) is not covered by the certificate of peers")
-            }
-        }
-        guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: identities.file, problems: problems) }
     }
 }
 

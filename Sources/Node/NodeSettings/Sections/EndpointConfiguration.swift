@@ -64,6 +64,14 @@ enum EndpointReader {
         return endpoints
     }
 
+    /// Reads the keys that a cell shares from its copy of the file.
+    static func readShared(_ root: ConfigurationReader, into endpoints: inout NodeConfiguration.Endpoints) {
+        let reader: ConfigurationReader? = root.nested("endpoints")
+        endpoints.allowedNetworks = reader.map(allowedNetworks) ?? []
+        endpoints.limits = reader.map(limits) ?? DestinationLimits()
+        reader?.finish()
+    }
+
     static func limits(_ reader: ConfigurationReader) -> DestinationLimits {
         var limits: DestinationLimits = DestinationLimits()
         let timeouts: ClosedRange<Int> =

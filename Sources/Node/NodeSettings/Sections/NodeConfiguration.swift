@@ -170,7 +170,8 @@ package struct NodeConfiguration: Sendable {
     package var partners: PartnerRegistry = PartnerRegistry()
     package var strictCompatibility = false
     package var keptLetters: KeptLetterSettings = KeptLetterSettings()
-    package var maximumHops = 16
+    package var maximumHops = NodeConfiguration.defaultHops
+    static let defaultHops: Int = 16
     /// Nil to follow ``memory``.
     package var catalogMegabytes: Int?
     package var memory: MemoryPlan = NodeConfiguration.machineMemory
@@ -212,4 +213,13 @@ extension NodeConfiguration {
         "ap-southeast-7", "ap-east-1", "ap-east-2", "me-south-1", "me-central-1", "me-west-1", "af-south-1",
         "il-central-1", "cn-north-1", "cn-northwest-1", "us-gov-east-1", "us-gov-west-1", "eusc-de-east-1",
     ]
+}
+
+extension NodeConfiguration {
+    /// ``warnings``, the likely mistakes of the policies, and rotated secrets that cannot move.
+    package func allWarnings(with vocabulary: PolicyVocabulary) -> [String] {
+        var all: [String] = warnings + declaredPolicies.flatMap { $0.warnings(with: vocabulary) }
+        if let warning: String = secrets.warning { all.append(warning) }
+        return all
+    }
 }

@@ -121,9 +121,7 @@ package struct SettingsEditor: Sendable {
         )
         // The cell's copy of these sections has no keys and files. They are looked up below.
         let remarks: [FileRemark] = reading.problems.filter { remark in
-            !SharedSettings.local.contains { section, keys in
-                remark.path.isWithin(section) && keys.keys.contains { remark.path.hasSuffix("]." + $0) }
-            }
+            SettingDeclaration.of(remark.path)?.localKeys.keys.contains { remark.path.hasSuffix("]." + $0) } != true
         }
         var found: Findings = Findings(problems: remarks.map(\.description), warnings: reading.configuration.warnings)
         var node: NodeConfiguration = own
@@ -152,11 +150,12 @@ package struct SettingsEditor: Sendable {
             settings =
                 [settings[0]] + settings.dropFirst().map { Setting(name: $0.name, value: former.value(of: $0.name)) }
         }
-        let values: [JSONValue?] = [
-            request.retentionDays.map { .string(String($0)) }, request.intervalSeconds.map { .string(String($0)) },
-            request.standby.map { .array($0.map(JSONValue.string)) },
+        let values: [(String, JSONValue?)] = [
+            ("offsite.retentionDays", request.retentionDays.map { .string(String($0)) }),
+            ("offsite.intervalSeconds", request.intervalSeconds.map { .string(String($0)) }),
+            ("offsite.standby", request.standby.map { .array($0.map(JSONValue.string)) }),
         ]
-        for case (let name, let value?) in zip(SharedOffsite.policy, values) {
+        for case (let name, let value?) in values {
             settings.append(Setting(name: name, value: value.text))
         }
         var next: CellState = former

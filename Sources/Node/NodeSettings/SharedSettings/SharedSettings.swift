@@ -1,41 +1,21 @@
 import EventModel
-import HTTPTargets
 import Replication
 import Yams
 
 /// The settings that decide deliveries. In a cell they are entries of the cell state; all others belong to the node.
 package enum SharedSettings {
     /// Settings that are shared as one value.
-    static let values: [String] = [
-        "services", "functions", "cells", "regions", "strictCompatibility", "maximumHops", "endpoints.allowedNetworks",
-        "peers.retentionHours", "peers.queueEvents", "peers.queueMegabytes", "peers.whenFull",
-        "peers.drainEventsPerSecond", "peers.compression", "peers.putTimeoutSeconds", "peers.accountEventsPerSecond",
-        "peers.newAccountMinutes", "issuers", "relay", "serviceEvents", "partners", "peers.acceptGateways", "gateway",
-        "mqtt", "endpoints.maximumTimeoutSeconds", "endpoints.maximumConcurrency",
-    ]
+    static let values: [String] = SettingDeclaration.names { $0.scope == .cell }
     /// Sections whose keys are shared one by one.
-    static let sections: [String] = ["quotas", "limits", "schedules", "archives", "keptLetters", "networks"]
-    /// What a leader applies while it runs.
-    private static let live: [String] = [
-        "services", "serviceEvents", "partners", "cells", "relay", "quotas", "schedules", "issuers", "mqtt",
-        "networks",
-    ]
-
-    /// Credentials and files stay on their machine. These are their keys by section, and what the cell has instead.
-    static let local: [String: [String: String?]] = [
-        "services": ["key": nil], "mqtt": ["authorities": BrokerReader.ownFile],
-    ]
+    static let sections: [String] = SettingDeclaration.names { $0.scope == .cellByKey }
 
     /// Whether a place of the configuration file, such as `limits.rulesPerBus`, is shared.
-    package static func covers(_ place: String) -> Bool {
-        let limitsListener = place.isWithin("limits.http") || place.hasPrefix("limits.maximum")
-        return !limitsListener && (values + sections + SharedOffsite.names).contains(where: place.isWithin)
-    }
+    package static func covers(_ place: String) -> Bool { (SettingDeclaration.of(place)?.scope ?? .node) != .node }
 
     /// The settings that differ between two states, and that a leader reads only when it takes over.
     package static func needingRestart(from former: [String: String], to next: [String: String]) -> [String] {
         EntryKind.setting.entries(in: former).keysDiffering(from: EntryKind.setting.entries(in: next))
-            .map { EntryPath($0).name }.filter { !live.contains(where: $0.isWithin) }
+            .map { EntryPath($0).name }.filter { (SettingDeclaration.of($0)?.reload ?? .restart) == .restart }
     }
 
     /// The entries of a file with errors. A truncated file lacks required keys, and must not remove the settings that it has lost.
@@ -53,7 +33,8 @@ package enum SharedSettings {
         guard case .mapping(let fields) = tree.content else { return entries }
         for (section, node) in fields where isValid(section) {
             if values.contains(section) {
-                entries[EntryKind.setting.key(section)] = json(node, replacing: local[section] ?? [:]).text
+                let local: [String: String?] = SettingDeclaration.of(section)?.localKeys ?? [:]
+                entries[EntryKind.setting.key(section)] = json(node, replacing: local).text
             } else if case .mapping(let fields) = node.content {
                 for (name, node) in fields where covers("\(section).\(name)") {
                     entries[SettingKey.entry(of: "\(section).\(name)")] = json(node, replacing: [:]).text
@@ -70,20 +51,9 @@ package enum SharedSettings {
         let root: Node = try document(with: SettingKey.settings(in: EntryKind.setting.entries(in: entries)))
         let problems = ConfigurationReader.Problems(folder: FileFolder(of: "/"))
         let reader = ConfigurationReader(root, path: "", problems: problems)
-        ConfigurationFile.readDelivery(reader, into: &configuration)
-        configuration.issuers = IssuerReader.read(reader, checksFiles: false)
-        configuration.brokers = BrokerReader.read(reader, checksFiles: false)
-        configuration.services = reader.list("services").compactMap { ServiceReader.service($0) { _ in .missing } }
-        let (endpoints, peers) = (reader.nested("endpoints"), reader.nested("peers"))
-        configuration.endpoints.allowedNetworks = endpoints.map(EndpointReader.allowedNetworks) ?? []
-        configuration.endpoints.limits = endpoints.map(EndpointReader.limits) ?? DestinationLimits()
-        if var cluster = configuration.cluster {
-            cluster.cells = reader.list("cells").compactMap { ClusterReader.cell($0) }
-            cluster.relay = RelayReader.settings(in: reader)
-            ClusterReader.readForwarding(peers, into: &cluster.peers)
-            configuration.cluster = cluster
-        }
-        for section in [endpoints, peers, reader] { section?.finish() }
+        let source = SettingSource(root: reader, environment: [:])
+        for declaration in SettingDeclaration.all { declaration.readCopy?(source, &configuration) }
+        reader.finish()
         return problems.remarks.map(\.description)
     }
 
@@ -125,9 +95,4 @@ package enum SharedSettings {
         let scalar = Node(value.string ?? "")
         return scalar.null == nil ? scalar : Node(value.string ?? "", Yams.Tag(.str), .doubleQuoted)
     }
-}
-
-extension NodeConfiguration.Service.Credentials {
-    /// For a service of the cell whose key this member lacks. Its deliveries wait.
-    static let missing: Self = Self(id: "", secret: "")
 }

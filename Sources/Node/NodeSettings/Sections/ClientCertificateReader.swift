@@ -21,10 +21,10 @@ extension String {
     }
 }
 
-extension ConfigurationFile {
+extension ListenerCheck {
     /// Finds listeners with the same address, and client certificates that have no effect: without a user who has one, or without a
     /// listener that asks for them.
-    static func checkListeners(_ configuration: NodeConfiguration, _ reader: ConfigurationReader) {
+    static func run(_ configuration: NodeConfiguration, _ reader: ConfigurationReader) {
         ListenerCheck(configuration).note(reader)
         if configuration.monitoring?.tls?.asksClients == true {
             let text = "cannot have tls.clientAuthorities, because it authenticates nobody"

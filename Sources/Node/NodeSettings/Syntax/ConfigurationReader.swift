@@ -37,7 +37,8 @@ package final class ConfigurationReader {
     private let path: String
     private let node: Node
     private let mapping: Node.Mapping?
-    private var known: [String] = []
+    /// The keys that readers have asked for.
+    private(set) var known: [String] = []
 
     package init(_ node: Node, path: String, problems: Problems) {
         self.node = node

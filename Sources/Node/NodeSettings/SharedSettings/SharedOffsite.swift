@@ -14,9 +14,12 @@ package struct SharedOffsite: Sendable {
     /// Likely mistakes in the settings.
     private(set) var warnings: [String] = []
 
+    static let names: [String] = SharedSettings.values.filter(SettingKey.isOffsite)
     /// The settings that say how the backup is kept, as opposed to where.
-    static let policy: [String] = ["offsite.retentionDays", "offsite.intervalSeconds", "offsite.standby"]
-    static let names: [String] = SettingKey.location + policy
+    private static let policy: [String] = names.filter { !SettingKey.location.contains($0) }
+
+    /// A start takes these even from an earlier version of the file, so that a copy of a node can be kept out of the bucket.
+    static let locationKeys: [String] = SettingKey.location.map(SettingKey.entry)
 
     /// Writes the CAs of the bucket to the data directory, if the state has any.
     package init(_ state: CellState, own: NodeConfiguration) {
