@@ -59,9 +59,8 @@ enum StringKeyTable {
         "Queues": ["QueueKey", "QueueTenant", "attempts"],
         "Replication": [
             "Member", "accounts", "changes", "declarations", "declared", "deleted", "deletedSecrets", "entries",
-            "files",
-            "found", "holders", "inner", "known", "lines", "maps", "members", "names", "newAccounts", "pending",
-            "places", "refusals", "waiting",
+            "files", "found", "holders", "inactive", "inner", "known", "lines", "maps", "members", "moving", "names",
+            "newAccounts", "pending", "places", "refusals", "waiting",
         ],
         "RetainedBuses": ["fields"],
         "RetainedModel": ["RetainedARN"],

@@ -56,13 +56,23 @@ extension ConfigCommand {
             return review
         }
 
+        private func member(at client: AdminClient) throws -> String {
+            do { return try client.call(\.cell).node } catch let failure as AdminClient.Failure
+                where failure.status == 404
+            {
+                throw AdminClient.Failure(
+                    description:
+                        "--overwrite is for a member of a cell, and this is a single node. Nothing was reloaded. "
+                        + "To apply what a reload has held back, use --yes without it"
+                )
+            }
+        }
+
         private func reload(_ client: AdminClient, after review: SettingsReview) throws {
             var request = try ReloadInput(json: [:])
             // No plan has what a file may do only with consent, such as going back to an earlier version.
             request.confirmed = yes ? true : review.confirmation(for: client)
-            if overwrite {
-                request.overwriteFrom = .string(try client.call(\.cell).node)
-            }
+            if overwrite { request.overwriteFrom = .string(try member(at: client)) }
             let answer = try client.call(\.reload, request)
             for line in json ? [JSONValue.object(answer.json).text] : answer.lines { print(line) }
             if !answer.refused.isEmpty { throw ExitCode(1) }

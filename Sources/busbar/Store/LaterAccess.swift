@@ -39,7 +39,9 @@ struct LaterAccess {
     /// Where accounts are hosted. An account must stay with its data.
     private static let hostingRows: [String] = ["move/", "identity/", "cell-state/", "grant/", "leader/group/"]
     /// The marks of deleted secrets and of deactivated keys, which hold wherever the accounts are.
-    private static let revocationRows: [String] = ["cell-state/entry/revoked/", "cell-state/entry/inactive/"]
+    private static let revocationRows: [String] = ["revoked/", "inactive/", "withheld/"].map {
+        "cell-state/entry/" + $0
+    }
 
     init(in data: String, config: String?, node: NodeConfiguration?) {
         (self.data, self.config, self.node) = (data, config, node)

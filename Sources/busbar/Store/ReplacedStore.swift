@@ -4,7 +4,9 @@ import EmbeddedStore
 import Encryption
 import EventModel
 import Foundation
+import NodeSettings
 import Offsite
+import Replication
 import RootKeys
 import SansIO
 import ServiceKit
@@ -17,12 +19,37 @@ struct ReplacedStore {
     let time: Timestamp
 
     /// The directories to which `busbar recover` and the manual move the former content of a data directory.
-    static func places(beside data: String) throws -> [String] {
+    private static func directories(beside data: String) throws -> [String] {
         let own: String = URL(fileURLWithPath: data).standardizedFileURL.path
         let files: FileManager = FileManager.default
         let names: [String] = files.fileExists(atPath: own) ? try files.contentsOfDirectory(atPath: own) : []
         let places: [String] = names.filter { $0.hasPrefix("former") }.sorted().map { "\(own)/\($0)" }
-        return (places + [own + ".former"]).filter { files.fileExists(atPath: $0 + "/rocksdb/CURRENT") }
+        return places + [own + ".former"]
+    }
+
+    /// Those of them that have a store.
+    static func places(beside data: String) throws -> [String] {
+        try directories(beside: data).filter { FileManager.default.fileExists(atPath: $0 + "/rocksdb/CURRENT") }
+    }
+
+    /// Copies the commands that wait in those directories, and in that of a cell's log, to `data`. Returns what there is to say.
+    static func carryCommands(to data: String, log: String? = nil) throws -> [String] {
+        var seen: Set<String> = []
+        var lines: [String] = []
+        for place in try directories(beside: data) + [log].compactMap({ $0 }) {
+            let commands: [IdentityCommand]
+            do { commands = try CommandQueue(in: place).commands().filter { seen.insert($0.id ?? "").inserted } } catch
+            {
+                StandardStreams.say(
+                    "warning: repeat the commands that wait in \(place), which cannot be read: \(error)"
+                )
+                continue
+            }
+            guard !commands.isEmpty else { continue }
+            try CommandQueue(in: data).adopt(commands)
+            lines.append("The commands that wait in \(place) are carried forward. The node runs them before it serves.")
+        }
+        return lines
     }
 
     /// Nil unless the store at `path` is `store` at some other time, without a restore in between. One that was restored itself may

@@ -63,7 +63,10 @@ struct RestorePipeline {
     func run() throws -> RestoreReport {
         try RestoreCommand.requireNoCell(in: data)
         switch source {
-        case .bucket(let backup): return try withCopy(of: backup) { try restore($0, from: backup) }
+        case .bucket(let backup):
+            var report: RestoreReport = try withCopy(of: backup) { try restore($0, from: backup) }
+            report.lines += try ReplacedStore.carryCommands(to: data)
+            return report
         case .directory(let path, let log):
             FileDescriptorLimit.raise()
             let backup: Backup = try OpenedBackup(at: path, kit: kit, config: config).backup
@@ -73,8 +76,9 @@ struct RestorePipeline {
             later.readsBucket = readsBucket
             var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until, later: later)
             restore.settle = checking(settle)
-            let report: RestoreReport = try restore.run(into: data)
+            var report: RestoreReport = try restore.run(into: data)
             try forgetFormerStore()
+            report.lines += try ReplacedStore.carryCommands(to: data, log: log)
             return report
         }
     }
@@ -84,6 +88,7 @@ struct RestorePipeline {
         guard case .bucket(let backup) = source else { throw RestoreFailure("only a bucket can be followed") }
         let interval: Duration = backup.node.offsite?.interval ?? .seconds(2)
         try withCopy(of: backup) { restore in
+            for line in try ReplacedStore.carryCommands(to: data) { StandardStreams.say(line) }
             try restore.follow {
                 let end: ContinuousClock.Instant = .now + interval
                 while .now < end, !PromotionLock.isRequested(in: data) { Thread.sleep(forTimeInterval: 0.1) }

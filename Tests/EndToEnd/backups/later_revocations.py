@@ -106,13 +106,16 @@ for key, queue in ((owner, "own"), (subscriber, "orders")):
     drain(key, queue)
 
 part("a directory takes the revocations of the store that it replaces")
+spare = re.findall(r"(?:aws_access_key_id|aws_secret_access_key) *= *(\S+)", busbar("key", "create", "--principal", A))
 busbar("backup", BACKUP)
 withdraw(intern)
 stop()
+busbar("key", "delete", spare[0])
 printed = busbar("recover", BACKUP, *RECOVER)
 check(all(text in printed for text in ("carried forward from", intern[0], f"bus {harness.REGION}/{A}/default")), printed)
 node = serve()
 expect_withdrawn(intern)
+fails("InvalidClientTokenId", "", client("sts", spare).get_caller_identity)
 
 part("an earlier time in the bucket takes those of the latest one")
 intern, bucket = grant(), buckets.Directory()

@@ -142,4 +142,9 @@ for accounts, reason in ((["444455556666"], "does not serve account"), ([ACCOUNT
     cluster.renew([leader])
     leader.start()
     until("the node serves", lambda: harness.page("/readyz", leader.admin_url)[0] == 200, 60)
+    if ACCOUNT not in accounts:
+        leader.run("config", "reload", "--yes")
+        leader.stop()
+        leader.start()
+        until("the node serves", lambda: harness.page("/readyz", leader.admin_url)[0] == 200, 60)
     until(reason, lambda reason=reason: reason in json.dumps(leader.get(f"/explain/{event}")), 60)

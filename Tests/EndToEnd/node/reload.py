@@ -74,7 +74,7 @@ shop.missed = "skip"
 status, output = shop.ask_to_reload()
 equal(status, 1, output)
 for line in (
-    f"applied: access key {key}: removed",
+    f"applied: access key {key}: deactivated",
     f"applied: account {NEW}: added",
     "applied: schedules.missed: changed",
     f"account {FOREIGN}: ",

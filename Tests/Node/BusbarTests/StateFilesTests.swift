@@ -182,6 +182,36 @@ import Transport
         #expect(state.settingsHistory.map(\.after).suffix(4) == [#""inactive""#, #""active""#, nil, #""active""#])
     }
 
+    @Test func aLeaderRefusesADeletedSecretThatOnlyAnotherMemberHas() throws {
+        try standby.configure(declared)
+        try reload(standby)
+        try command { $0.declared[0].keys = [] }
+        try standby.configure(declared.replacing("AKIAFILE", with: "AKIAOTHER"))
+        #expect(try reload(standby).invalid.values.first?.contains("was deleted") == true && keys(leader).isEmpty)
+    }
+
+    @Test func aRestartedMajorityOnlyWithholdsTheKeysOfAnAccountWithData() throws {
+        try standby.configure(declared)
+        try reload(standby)
+        var submission = StateSubmission()
+        submission.traits = leader.files.traits
+        submission.proposals = EntryKind.declared.entries(in: state.entries).map { StateEdit(key: $0.key, value: nil) }
+        let context = StateMerge.Context(
+            members: members,
+            submissions: [submission],
+            files: leader.files,
+            submitter: standby.directory,
+            time: shard.now
+        ) { _ in true }
+        let merged = StateMerge(submission, into: state, context).state
+        store.configure(try state.rowChanges(to: merged)) { _ in }
+        shard.run()
+        state = merged
+        #expect(try keys(leader).isEmpty && follow(leader).node.accounts.count == 1)
+        #expect(try reload(standby).applied == ["access key AKIAFILE: no longer withheld"])
+        #expect(try keys(leader) == ["AKIAFILE"])
+    }
+
     @Test func aCommandOnAStoppedMemberRunsOnce() throws {
         let id = try add(first)
         let draft = try standby.files.draft(on: state, by: "a command", at: shard.now) {
@@ -398,13 +428,13 @@ import Transport
     }
 
     @Test func removingATenantWithDataNeedsConsent() throws {
-        try standby.addKey(first)
+        let id = try standby.addKey(first)
         try reload(standby)
         try IdentityFile.edit(standby.identities) {
             $0.accounts[0].id = second; $0.accounts[0].keys = []
         }
         #expect(try reload(standby).invalid.keys.sorted() == ["identity/\(first)"] && keys(leader).isEmpty)
-        #expect(try reload(standby, .confirm).applied == ["account \(first): removed"])
+        #expect(try reload(standby, .confirm).applied == ["access key \(id): removed", "account \(first): removed"])
     }
 
     @Test func aMemberWithoutTenantsCanStartAlone() throws {

@@ -12,7 +12,10 @@ import TrustSimulation
             figures.merge(run.figures, uniquingKeysWith: +)
         }
         #expect(violations.prefix(10) == [])
-        let kinds = ["commands", "late commands", "earlier files", "dead secrets", "removed keys", "moves", "restores"]
+        let kinds = [
+            "commands", "late commands", "earlier files", "dead secrets", "removed keys", "moves", "restores",
+            "reused secrets", "withheld keys",
+        ]
         #expect(kinds.filter { figures[$0] == nil } == [])
     }
 }

@@ -2,7 +2,7 @@ import SansIO
 
 /// Makes revocations final: the state keeps the digest of each secret that was deleted or replaced.
 extension CellState {
-    /// `revoked/ACCOUNT/DIGEST`.
+    /// `revoked/ACCOUNT/DIGEST`. The digest of a key ends that key, and its bare digest refuses new keys with the same secret.
     package static let revokedPrefix: String = "revoked/"
     /// `inactive/ID`, for a key of the configuration, whose own entry has no room for that.
     package static let inactivePrefix: String = "inactive/"
@@ -42,6 +42,9 @@ extension CellState {
                 found[edit.key] = "this key has moved to another cell with its account"
             }
         }
+        // A command makes new secrets, or brings those of an account that moves.
+        let ofFiles: [StateEdit] = fromFile ? edits : edits.filter { FileSource.accounts.contains($0.key) }
+        found.merge(reusedSecrets(in: ofFiles, deleted: deleted, ports)) { first, _ in first }
         return found.merging(ports.errors(edits.filter { found[$0.key] == nil }, self)) { first, _ in first }
     }
 
@@ -50,7 +53,7 @@ extension CellState {
     /// - Parameters:
     ///   - former: the state before the change.
     ///   - departed: the accounts that have moved to another cell.
-    ///   - spared: the secrets that get no mark.
+    ///   - spared: the digests and bare digests that get no mark if their key was active.
     ///   - ports: gives the digests of secrets.
     package mutating func settleSecrets(
         since former: CellState,
@@ -77,7 +80,7 @@ extension CellState {
             else { continue }
             let secret: String = ports.secret(key, value)
             guard !isDeleted(secret, of: path.account) else {
-                edits.append(StateEdit(key: key, value: nil))
+                edits += [key, Self.withheldPrefix + path.name].map { StateEdit(key: $0, value: nil) }
                 continue
             }
             places[secret] = min(key, places[secret] ?? key)
@@ -88,8 +91,9 @@ extension CellState {
             guard let value = former.entries[key], let path = IdentityKey(key) else { continue }
             let secret: String = ports.secret(key, value)
             let mark: String = Self.inactivePrefix + path.name
-            let wasInactive: Bool = path.isDeclared ? former.entries[mark] != nil : EntryFields(value).isInactive
+            let wasInactive: Bool = former.isInactive(path, value)
             if !declared.contains(path.name) { edits.append(StateEdit(key: mark, value: nil)) }
+            if places[secret] != key { edits.append(StateEdit(key: Self.withheldPrefix + path.name, value: nil)) }
             if let place = places[secret], let present = entries[place] {
                 guard wasInactive, place != key else { continue }
                 edits.append(
@@ -97,10 +101,13 @@ extension CellState {
                         ? StateEdit(key: mark, value: "")
                         : StateEdit(key: place, value: ports.deactivating(place, present))
                 )
-            } else if wasInactive || !spared.contains(secret), !isDeleted(secret, of: path.account) {
-                var tombstone: StateEdit = Self.tombstone(secret, of: path.account)
-                if departed.contains(path.account) { tombstone.value = Self.moved }
-                edits.append(tombstone)
+            } else if wasInactive || !spared.contains(secret) {
+                for case let digest? in [secret, former.bareSecret(key, value, ports)]
+                where (wasInactive || !spared.contains(digest)) && !isDeleted(digest, of: path.account) {
+                    var tombstone: StateEdit = Self.tombstone(digest, of: path.account)
+                    if departed.contains(path.account) { tombstone.value = Self.moved }
+                    edits.append(tombstone)
+                }
             }
         }
         apply(edits)

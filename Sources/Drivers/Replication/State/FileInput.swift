@@ -33,6 +33,8 @@ package struct FileInput: Codable, Equatable, Sendable {
     let first: First?
     /// The entries that differ from those which the cell knows of this file. Nil stands for one that it lacks.
     package var changes: [String: String?] = [:]
+    /// The bare digests of new keys that the file has, but that are not among its entries, because of an error.
+    package var pendingSecrets: [String]?
     /// Whether these are all differences.
     private(set) var isComplete: Bool = true
 
@@ -56,6 +58,10 @@ package struct FileInput: Codable, Equatable, Sendable {
             keys += file.keysDiffering(
                 from: source == .settings ? source.entries(in: state.entries) : state.declared(by: source)
             )
+        }
+        keys += file.keys.filter { key in
+            guard let other = state.withholder(of: key) else { return false }
+            return other == member || intent == .overwrite
         }
         for key in keys {
             // These wait until the cell shares the section.
@@ -83,7 +89,7 @@ extension CellState {
     {
         let former: CellState = self
         let refusals: [String: String] = take(inputs, ports)
-        settleSecrets(since: former, spared: Self.secrets(in: inputs, ports), ports)
+        settleSecrets(since: former, spared: former.secrets(in: inputs, ports), ports)
         recordIdentities(since: former, by: author, at: time, ports)
         noteFileEdits(since: former, by: author, at: time)
         return refusals
@@ -97,7 +103,10 @@ extension CellState {
         for input in inputs {
             accounts.formUnion(input.changes.filter { $0.value != nil && IdentityKey($0.key)?.isAccount == true }.keys)
         }
-        for input in inputs { reviews.append(FileReview(input, of: self, newAccounts: accounts, ports)) }
+        let moving: Set<String> = Set(Self.keys(in: inputs).map { ports.secret($0.key, $0.value) })
+        for input in inputs {
+            reviews.append(FileReview(input, of: self, newAccounts: accounts, moving: moving, ports))
+        }
         let edits: [StateEdit] = admitted(reviews.flatMap(\.edits))
         var refusals: [String: String] = errors(in: edits, fromFile: true, ports)
         for key in apply(edits.filter { refusals[$0.key] == nil }) {
@@ -124,15 +133,21 @@ extension CellState {
             .map { StateEdit(key: $0, value: next.entries[$0], isAddition: entries[$0] == nil, since: revision) }
     }
 
-    /// The secrets that files name. One that moves to another user is not deleted, even if the move is refused.
-    private static func secrets(in inputs: [FileInput], _ ports: IdentityPorts) -> Set<String> {
-        var found: Set<String> = []
+    /// The access keys that files add or change.
+    private static func keys(in inputs: [FileInput]) -> [(key: String, value: String)] {
+        var found: [(key: String, value: String)] = []
         for input in inputs {
             for case (let key, let value?) in input.changes where IdentityKey(key)?.isAccessKey == true {
-                found.insert(ports.secret(key, value))
+                found.append((key, value))
             }
         }
         return found
+    }
+
+    private func secrets(in inputs: [FileInput], _ ports: IdentityPorts) -> Set<String> {
+        let edits: [StateEdit] = inputs.flatMap { input in input.changes.map { StateEdit(key: $0.key, value: $0.value) }
+        }
+        return continuedSecrets(in: edits, ports).union(inputs.flatMap { $0.pendingSecrets ?? [] })
     }
 
     /// Remembers the first file of a member. It changes no account and no setting.

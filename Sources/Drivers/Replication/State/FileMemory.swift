@@ -117,6 +117,11 @@ extension CellState {
     /// Whether the identities include some of a file that a node of 0.5.0 or earlier has written.
     package var hasAdoptedEntries: Bool { declarations(of: .identities).contains(where: \.isAdopted) }
 
+    /// The keys of the entries that the identity file owns.
+    package var entriesOfIdentityFile: [String] {
+        declarations(of: .identities).filter { $0.applied != nil && !$0.isAdopted }.map(\.key)
+    }
+
     package func knows(_ source: FileSource, of member: String) -> Bool {
         FileVersions(source, in: self).members.contains(member)
     }

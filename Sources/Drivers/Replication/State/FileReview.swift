@@ -15,6 +15,10 @@ struct FileReview {
     private let isEarlier: Bool
     /// Whether a file that the node used to write has been replaced by another.
     private let isReplaced: Bool
+    /// Whether it is a configuration without any account. That may be a template that has failed, so it removes nothing.
+    private let isBlank: Bool
+    /// The active keys that the file removes. Another ID for one of them gives nobody more access.
+    private var leaving: [StoredKey] = []
     /// The accounts and users that hold something which a command has made.
     private var holders: Set<String> = []
     /// Those that hold something whose removal waits for consent.
@@ -22,7 +26,9 @@ struct FileReview {
 
     private static let consent: String = "To confirm that, run `busbar config reload --yes`"
 
-    init(_ input: FileInput, of state: CellState, newAccounts: Set<String>, _ ports: IdentityPorts) {
+    /// `moving` are the digests of the keys that the member's files add or change.
+    init(_ input: FileInput, of state: CellState, newAccounts: Set<String>, moving: Set<String>, _ ports: IdentityPorts)
+    {
         self.input = input
         self.state = state
         self.ports = ports
@@ -31,15 +37,43 @@ struct FileReview {
         let removed: [String] = input.changes.filter { $0.value == nil }.keys.sorted(by: >)
         isEarlier = input.intent < .confirm && versions.isEarlier(input.digest)
         isReplaced = removed.contains { IdentityKey($0)?.isAccount == true && state.declaration(of: $0).isAdopted }
+        isBlank = input.source == .accounts && input.digest == FileSource.digest(of: [:])
         if input.source == .identities, !removed.isEmpty { findHolders() }
         // Children come before their parents.
         for key in removed { review(key, nil) }
+        withhold(except: moving)
+        if isEarlier { leaving = edits.compactMap { state.storedKey($0.key, ports) }.filter(\.isActive) }
         for case (let key, let value?) in input.changes.sorted(by: { $0.key < $1.key }) { review(key, value) }
+        guard !isBlank || refusals.isEmpty else { return }
         isLatest =
             input.intent == .note
             ? input.isComplete && !versions.digests.contains(input.digest)
             : !isEarlier && !input.changes.isEmpty
                 || isEarlier && refusals.isEmpty && !edits.isEmpty
+    }
+
+    /// An account whose removal waits for consent keeps its users and roles, and its keys only stop working.
+    private mutating func withhold(except moving: Set<String>) {
+        var kept: [StateEdit] = []
+        for edit in edits {
+            guard let path = IdentityKey(edit.key), let present = state.entries[edit.key],
+                input.changes[path.root] == .some(nil), refusals[path.root]?.hasSuffix(Self.consent) == true,
+                path.isAccessKey ? !moving.contains(ports.secret(edit.key, present)) : !path.isCredential
+            else {
+                kept.append(edit)
+                continue
+            }
+            declarations[edit.key] = nil
+            if path.isAccessKey, let mark = state.withholding(path, for: input.member) { kept.append(mark) }
+        }
+        edits = kept
+    }
+
+    /// Whether the file has a withheld key again, with the same secret.
+    private func releases(_ key: String, _ value: String?) -> Bool {
+        guard let member = state.withholder(of: key), let value, let present = state.entries[key] else { return false }
+        return (member == input.member || input.intent == .overwrite)
+            && ports.secret(key, value) == ports.secret(key, present)
     }
 
     private mutating func findHolders() {
@@ -58,6 +92,9 @@ struct FileReview {
         if input.intent == .overwrite, input.source == .settings { declaration.applied = present }
         let base: String? = input.intent == .overwrite ? declaration.applied : declaration.files[input.member]
         declaration.files[input.member] = value
+        if releases(key, value), let path = IdentityKey(key) {
+            edits.append(StateEdit(key: CellState.withheldPrefix + path.name, value: nil))
+        }
         if value == present { return remember(declaration, applied: value) }
         if value != nil, value == declaration.applied { return remember(declaration, applied: value) }
         guard input.intent > .note else { return }
@@ -76,6 +113,7 @@ struct FileReview {
     private mutating func remove(_ declaration: Declaration, _ path: IdentityKey, present: String, base: String?) {
         let key: String = declaration.key
         if isReplaced, declaration.isAdopted { return remember(declaration, applied: nil) }
+        if isBlank { return keep(declaration, path) }
         if path.isCredential, let base, !path.isAccessKey || ports.secret(key, base) == ports.secret(key, present) {
             return change(declaration, to: nil)
         }
@@ -86,7 +124,7 @@ struct FileReview {
             return remember(declaration, applied: nil)
         }
         guard input.intent < .confirm else { return change(declaration, to: nil) }
-        let account: String = (path.isDeclared ? "declared/" : "identity/") + path.account
+        let account: String = path.root
         if input.changes[account] == .some(nil), !holders.contains(account), state.entries[path.otherAccount] == nil,
             !newAccounts.contains(path.otherAccount), ports.hasData(path.account)
         {
@@ -98,17 +136,37 @@ struct FileReview {
         }
     }
 
+    /// For a configuration without accounts. An account of which it has declared nothing but itself can still become one of commands.
+    private mutating func keep(_ declaration: Declaration, _ path: IdentityKey) {
+        let key: String = declaration.key
+        guard path.isAccount else { return }
+        guard state.entries[path.otherAccount] != nil, !state.entries.keys.contains(where: { $0.hasPrefix(key + "/") })
+        else {
+            refusals[key] =
+                "it stays with its keys, because a configuration without any account changes nothing. "
+                + "Declare it again, or remove it with `busbar tenant remove`"
+            return
+        }
+        guard input.intent < .confirm else { return change(declaration, to: nil) }
+        refuse(key, "not removed, because the configuration has no account. \(Self.consent)")
+    }
+
     private mutating func add(_ declaration: Declaration, _ path: IdentityKey, _ value: String, base: String?) {
         let key: String = declaration.key
         // A deleted secret is refused later, and for good.
         if path.isAccessKey, state.isDeleted(ports.secret(key, value), of: path.account) {
             return change(declaration, to: value)
         }
-        if isEarlier { return refuseAsEarlier(key, value) }
+        if isEarlier, !path.isAccessKey || !isRenamed(key, value) { return refuseAsEarlier(key, value) }
         guard path.isAccessKey || input.intent >= .confirm || base == nil && declaration.applied == nil else {
             return refuse(key, "not added, because the cell has removed it. \(Self.consent)")
         }
         change(declaration, to: value)
+    }
+
+    private func isRenamed(_ key: String, _ value: String) -> Bool {
+        let bare: String? = leaving.isEmpty ? nil : state.bareSecret(key, value, ports)
+        return leaving.contains { $0.bare == bare && CellState.parent(of: $0.key) == CellState.parent(of: key) }
     }
 
     private mutating func update(

@@ -8,11 +8,21 @@ package struct IdentityCommand: Codable, Equatable, Sendable {
         package let after: String?
     }
 
+    /// A secret that the command deletes or deactivates.
+    struct Revocation: Codable, Equatable, Sendable {
+        let account: String
+        let bare: String
+        let deletes: Bool
+        /// The digests of the account's keys that had this secret.
+        let seen: [String]
+    }
+
     /// Set for a command that waits in a queue, so that it runs only once.
     package var id: String?
     package let author: String
     package let changes: [Change]
     let departed: [String]
+    private(set) var revocations: [Revocation]?
 
     /// `departed` are the accounts that it removes because they have moved to another cell.
     package init(
@@ -24,6 +34,33 @@ package struct IdentityCommand: Codable, Equatable, Sendable {
         self.author = author
         self.departed = departed.sorted()
         changes = before.keysDiffering(from: after).map { Change(key: $0, before: before[$0], after: after[$0]) }
+    }
+
+    /// Makes the command also revoke the keys to which a file gives the same secrets before it runs. `state` is what it saw.
+    package mutating func followSecrets(in state: CellState, _ ports: IdentityPorts) {
+        var names: [String: Bool] = [:]
+        for change in changes {
+            if change.key.hasPrefix(CellState.inactivePrefix), change.after != nil {
+                names[String(change.key.dropFirst(CellState.inactivePrefix.count))] = false
+            } else if let path = IdentityKey(change.key), path.isAccessKey, !departed.contains(path.account),
+                change.after == nil || EntryFields(change.after).isInactive
+            {
+                names[path.name] = change.after == nil
+            }
+        }
+        guard !names.isEmpty else { return }
+        let revoked: [StoredKey] = state.storedKeys(ports) { path, _ in names[path.name] != nil }
+        let accounts: Set<String> = Set(revoked.map(\.path.account))
+        let all: [StoredKey] = state.storedKeys(ports) { path, _ in accounts.contains(path.account) }
+        revocations = revoked.sorted { $0.key < $1.key }.map { key in
+            let same: [StoredKey] = all.filter { $0.bare == key.bare && $0.path.account == key.path.account }
+            return Revocation(
+                account: key.path.account,
+                bare: key.bare,
+                deletes: names[key.path.name] == true,
+                seen: same.map { ports.secret($0.key, $0.value) }.sorted()
+            )
+        }
     }
 }
 
@@ -43,7 +80,7 @@ extension CellState {
     {
         guard !hasRun(command) else { return [:] }
         let former: CellState = self
-        var edits: [StateEdit] = []
+        var edits: [StateEdit] = laterKeys(revokedBy: command.revocations ?? [], ports)
         for change in command.changes {
             let key: String = change.key
             let present: String? = entries[key]
@@ -76,5 +113,29 @@ extension CellState {
         settleSecrets(since: former, departed: Set(command.departed), ports)
         recordIdentities(since: former, by: command.author, at: time, ports)
         return [:]
+    }
+
+    private func laterKeys(revokedBy revocations: [IdentityCommand.Revocation], _ ports: IdentityPorts) -> [StateEdit] {
+        guard !revocations.isEmpty else { return [] }
+        let accounts: Set<String> = Set(revocations.map(\.account))
+        let keys: [StoredKey] = storedKeys(ports) { path, _ in accounts.contains(path.account) }
+        var edits: [StateEdit] = []
+        for key in keys.sorted(by: { $0.key < $1.key }) {
+            let own: [IdentityCommand.Revocation] = revocations.filter {
+                $0.bare == key.bare && $0.account == key.path.account
+                    && !$0.seen.contains(ports.secret(key.key, key.value))
+            }
+            if own.contains(where: \.deletes) {
+                if key.path.isDeclared { edits.append(declaration(of: key.key).edit) }
+                edits.append(StateEdit(key: key.key, value: nil))
+            } else if !own.isEmpty {
+                edits.append(
+                    key.path.isDeclared
+                        ? StateEdit(key: Self.inactivePrefix + key.path.name, value: "")
+                        : StateEdit(key: key.key, value: ports.deactivating(key.key, key.value))
+                )
+            }
+        }
+        return edits
     }
 }

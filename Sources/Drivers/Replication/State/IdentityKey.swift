@@ -17,6 +17,8 @@ struct IdentityKey {
     var isCredential: Bool { kind == "key" || kind == "certificate" }
     /// Whether it comes from the section `accounts`. The value of such an access key is the digest of its secret.
     var isDeclared: Bool { components[0] == "declared" }
+    /// The key of its account.
+    var root: String { "\(components[0])/\(account)" }
     /// The key of the same account in the other source.
     var otherAccount: String { (isDeclared ? "identity/" : "declared/") + account }
 
@@ -27,6 +29,8 @@ struct IdentityKey {
 package struct IdentityPorts {
     /// The digest of the ID and the secret of an access key, given its entry.
     package var secret: (String, String) -> String
+    /// The *bare* digest of an access key, which is that of its secret without its ID; nil if the node does not know the secret.
+    package var bareSecret: (String, String) -> String? = { _, _ in nil }
     /// The one text for the value of an entry.
     package var canonical: (String, String) -> String = { $1 }
     /// What reports call an entry.

@@ -41,9 +41,15 @@ package struct NodeChecks: Sendable {
             findings.append(Finding(.warning, "configuration", node, problem, remedy: "Restart the node."))
         }
         // In a cell, another member may have confirmed them since.
-        for refusal in lastReload?.refused ?? [] where refusal.needsConfirmation && configuration.cellMembers == nil {
-            let problem: String = "\(refusal.entry ?? "an edit") in \(refusal.file) needs a confirmation"
-            findings.append(Finding(.warning, "settings", node, problem, remedy: "It is \(refusal.reason)."))
+        for refusal in lastReload?.refused ?? [] where configuration.cellMembers == nil {
+            if refusal.needsConfirmation {
+                let problem: String = "\(refusal.entry ?? "an edit") in \(refusal.file) needs a confirmation"
+                findings.append(Finding(.warning, "settings", node, problem, remedy: "It is \(refusal.reason)."))
+            } else if refusal.entry != nil, refusal.line == nil {
+                // The check of the files has found the errors that have a line.
+                let remedy: String = "Correct the file, and run `busbar config reload`."
+                findings.append(Finding(.warning, "configuration", node, "\(refusal)", remedy: remedy))
+            }
         }
         if let cells = written?.group?.cells, cells != configuration.group?.cells {
             let problem: String = "it has not divided its machine among the cells \(cells.joined(separator: ", ")) yet"

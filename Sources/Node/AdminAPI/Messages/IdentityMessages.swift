@@ -49,7 +49,9 @@ package struct IdentityQuery: AdminInput, Equatable {
 /// What has made a key or a principal.
 package enum IdentityOrigin: String, CaseIterable, Decodable, Sendable {
     case configuration
-    /// A command, the admin API or the identity file.
+    /// The identity file.
+    case file
+    /// A command or the admin API.
     case `operator`
     /// The tenant.
     case iam
@@ -77,7 +79,7 @@ extension KeysView {
                 account: $0.account.description,
                 owner: $0.owner,
                 isActive: $0.isActive,
-                origin: $0.created == nil ? .configuration : .operator,
+                origin: $0.created == nil ? .configuration : $0.isOfIdentityFile ? .file : .operator,
                 created: $0.created
             )
         }
@@ -125,7 +127,7 @@ extension PrincipalsView {
             found.append(
                 Principal(
                     arn: arn,
-                    origin: principal.isConfigured ? .configuration : .operator,
+                    origin: principal.isConfigured ? .configuration : principal.isOfIdentityFile ? .file : .operator,
                     isHidden: false,
                     policyCount: declared.policies.count,
                     keyCount: principal.keyCount,

@@ -44,6 +44,7 @@ extension NodeReload {
         }
         guard !shared.refusals.isEmpty else { return }
         // For the doctor and the alert.
+        report.refused += identities.refusals
         try await node.eventLoop.submit { [core = node.core, report] in core.value.admin.reloads.last = report }.get()
     }
 

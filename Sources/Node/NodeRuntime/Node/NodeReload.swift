@@ -183,8 +183,8 @@ struct NodeReload: Sendable {
 
     var tables: AccountTables { AccountTables(identities.accounts, quotas: quotas) }
 
-    private mutating func takeIdentities(isConfirmed: Bool, _ report: inout ReloadReport) {
-        let former: AccountFacts = AccountFacts(identities.accounts)
+    mutating func takeIdentities(isConfirmed: Bool, _ report: inout ReloadReport) {
+        let former: CellState = identities.state
         var next: SingleNodeIdentities = identities
         do {
             try next.take(
@@ -201,7 +201,7 @@ struct NodeReload: Sendable {
         if let problem = next.sealingProblem {
             report.refused.append(ReloadRefusal(file: file, reason: "identities: \(problem)"))
         }
-        report.applied += former.changes(to: AccountFacts(next.accounts))
+        report.applied += StateChanges.lines(from: former, to: next.state)
     }
 
     /// Finds the services that are elsewhere from now on; nil if they stay as they are.

@@ -70,8 +70,23 @@ extension NodeReload {
             try await admit()
         }
         var report: ReloadReport = ReloadReport(time: .system, refused: identities.refusals)
+        // The start has kept each account that the files lack, because it could not tell which have data.
+        if report.refused.contains(where: \.needsConfirmation) {
+            let (next, taken) = try await NIOThreadPool.singleton.runIfActive { [self] in
+                var next: NodeReload = self
+                var taken: ReloadReport = ReloadReport(time: .system)
+                next.takeIdentities(isConfirmed: false, &taken)
+                return (next, taken)
+            }
+            self = next
+            report = taken
+            try await admit()
+        }
         await saveIdentities(&report)
         ReloadLog.writeChanges(report, to: node.log)
+        guard !report.refused.isEmpty else { return }
+        // For the doctor and the alert.
+        try await node.eventLoop.submit { [core = node.core, report] in core.value.admin.reloads.last = report }.get()
     }
 
     /// If that fails, the edits of the files are in force all the same, and the next reload or start stores them.

@@ -53,7 +53,8 @@ package struct SingleNodeIdentities: Sendable {
         let check: PeerCertificateCheck? = node.cluster.flatMap {
             $0.peers.registrar == nil ? PeerCertificateCheck($0, cell: node.cell, node: node.node) : nil
         }
-        try take(.apply, at: time, covers: { check?.covers($0) ?? true }, hasData: { _ in false })
+        // Only the open store tells which accounts have no data.
+        try take(.apply, at: time, covers: { check?.covers($0) ?? true }, hasData: { _ in true })
     }
 
     /// Applies the edits of the files, and then the waiting commands.
@@ -80,9 +81,16 @@ package struct SingleNodeIdentities: Sendable {
             refused.merge(state.run(command, at: time, ports)) { $1 }
             isCommanded = true
         }
+        try files.secrets.keep(in: &state)
         state.noteIdentities(since: former)
-        refusals = files.errors + files.refusals(refused)
         resolved = try CellAccounts(state, secrets: files.secrets, after: resolved)
+        refusals = files.errors + files.refusals(refused)
+        for id in resolved?.keysWithoutSecret ?? [] {
+            let reason: String =
+                "it does not work, because the file lacks its current secret, and the store has no copy that a sealing key "
+                + "opens. Give it that secret or a new one"
+            refusals.append(ReloadRefusal(file: files.file, entry: "access key \(id)", reason: reason))
+        }
     }
 
     package var accounts: [NodeConfiguration.Account] {
@@ -109,6 +117,7 @@ package struct SingleNodeIdentities: Sendable {
         let draft: TenantDraft<Value> = try files.draft(on: state, by: author, at: time, body)
         isCommanded = isCommanded || draft.state.revision != state.revision
         state = draft.state
+        try files.secrets.keep(in: &state)
         resolved = try CellAccounts(state, secrets: files.secrets, after: resolved)
         return draft.outcome
     }

@@ -7,6 +7,7 @@ extension StateFiles {
     /// They refuse nothing that depends on the node.
     var ports: IdentityPorts {
         var ports: IdentityPorts = IdentityPorts(secret: secrets.digest(ofEntry:_:))
+        ports.bareSecret = secrets.bareDigest(ofEntry:_:)
         ports.subject = StateChanges.subject
         ports.canonical = EntryValue.canonical
         return ports
@@ -29,6 +30,10 @@ extension StateFiles {
             var input: FileInput? = FileInput(source, of: configuration.node, entries: file, intent: intent, for: state)
             {
                 first(source, file, for: state, standsAlone: standsAlone)
+            }
+            if source == .accounts, !unusedKeys.isEmpty {
+                input?.pendingSecrets = unusedKeys.subtracting(DeclaredEntries.digests(in: state.entries))
+                    .compactMap(secrets.bareDigest(ofDeclared:)).sorted()
             }
             // A file without the section `offsite` does not end the backup.
             if intent == .overwrite, entries[SettingKey.entry(of: SettingKey.offsiteURL)] == nil,
@@ -97,6 +102,11 @@ extension StateFiles {
         let file: [String: String] = identities.entries ?? (configuration.identities == nil ? [:] : copy ?? stored)
         state.apply(stored.keysDiffering(from: file).map { StateEdit(key: $0, value: file[$0]) })
         state.settleSecrets(since: former, ports)
+        if !wasOfCell {
+            // A former cell has left these, and the single node has not used them.
+            let unused: [String] = EntryKind.declared.entries(in: state.entries).keys.filter { entries[$0] == nil }
+            state.apply(unused.map { StateEdit(key: $0, value: nil) })
+        }
         let own: [String: String] = identities.entries ?? [:]
         let input: FileInput? = FileInput(.identities, of: configuration.node, entries: own, intent: .note, for: state)
         {
@@ -111,7 +121,7 @@ extension CellState {
     mutating func noteIdentities(since former: CellState) {
         guard revision != former.revision,
             former.entries.keysDiffering(from: entries).contains(where: {
-                EntryKind.identity.contains($0) || $0.hasPrefix(Self.revokedPrefix)
+                EntryKind.identity.contains($0) || $0.hasPrefix(Self.revokedPrefix) || $0.hasPrefix(Self.withheldPrefix)
             })
         else { return }
         set(EntryKind.identityVersionKey, to: RandomText.make(26, of: RandomText.identifier))

@@ -12,13 +12,17 @@ package struct TenantDraft<Value> {
 /// Commands see the identities of a state as a ``TenantBook``.
 extension StateFiles {
     package func tenants(in state: CellState) throws -> TenantBook {
-        let marks: [String] = state.entries.keys.filter { $0.hasPrefix(CellState.inactivePrefix) }
+        func marked(_ prefix: String) -> Set<String> {
+            Set(state.entries.keys.filter { $0.hasPrefix(prefix) }.map { EntryPath($0).name })
+        }
         return TenantBook(
             path: file,
             configuration: configuration,
             declared: try DeclaredEntries.decode(state.entries),
             file: try IdentityFile(entries: state.entries),
-            inactive: Set(marks.map { EntryPath($0).name }),
+            inactive: marked(CellState.inactivePrefix),
+            withheld: marked(CellState.withheldPrefix),
+            ofIdentityFile: Set(state.entriesOfIdentityFile),
             deletedSecrets: state.deletedSecrets,
             sealing: secrets.identityKey
         )
@@ -52,6 +56,7 @@ extension StateFiles {
         // If it waits in a queue, it deletes these secrets wherever they are by then.
         after.merge(TenantBook.entries(deletedSecrets: next.deletedSecrets)) { $1 }
         command = IdentityCommand(from: before, to: after, departed: book.departed, by: author)
+        command.followSecrets(in: state, ports)
         return TenantDraft(state: next, command: command, outcome: outcome)
     }
 }
@@ -62,6 +67,8 @@ extension TenantBook {
         let ids: Set<String> =
             inactive.isEmpty ? [] : Set(declared.flatMap { $0.keys + $0.principals.flatMap(\.keys) }.map(\.id))
         for id in inactive.intersection(ids) { entries[CellState.inactivePrefix + EntryPath.escaped(id)] = "" }
+        // Commands only remove these marks, so their values do not matter.
+        for id in withheld { entries[CellState.withheldPrefix + EntryPath.escaped(id)] = "" }
         return entries.merging(Self.entries(deletedSecrets: deletedSecrets)) { $1 }
     }
 

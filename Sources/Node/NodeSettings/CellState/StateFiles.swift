@@ -19,6 +19,8 @@ package struct StateFiles: Sendable {
     /// The entries of the configuration file and of the key ring.
     private(set) var entries: [String: String]
     private(set) var secrets: MemberSecrets = MemberSecrets()
+    /// The digests of the keys that the configuration file has in entries with an error.
+    private(set) var unusedKeys: Set<String> = []
     private(set) var identities: IdentityInput = IdentityInput()
     /// What the files had before the cell knew them.
     private(set) var first: FirstFiles
@@ -197,6 +199,9 @@ package struct StateFiles: Sendable {
         errors += accounts.update(reading, covers: covers)
         if reading.problems.isEmpty { tree = reading.tree }
         let settings = SharedSettings.entries(of: reading, former: former)
-        return try DeclaredEntries.encode(accounts.accounts).merging(settings) { $1 }
+        let declared: [String: String] = try DeclaredEntries.encode(accounts.accounts)
+        unusedKeys = DeclaredEntries.digests(in: try DeclaredEntries.encode(reading.configuration.accounts))
+            .subtracting(DeclaredEntries.digests(in: declared))
+        return declared.merging(settings) { $1 }
     }
 }

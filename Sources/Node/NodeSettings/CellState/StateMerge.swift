@@ -43,7 +43,13 @@ package struct StateMerge {
 
     package init(_ submission: StateSubmission, into former: CellState, _ context: Context) {
         (state, self.context) = (former, context)
-        ports = context.files.ports(covers: context.covers, hasData: context.hasData)
+        var ports: IdentityPorts = context.files.ports(covers: context.covers, hasData: context.hasData)
+        // The leader may not have the secret of a key that another member adds.
+        ports.bareSecret = { [own = ports.bareSecret] key, value in
+            let entry: String = CellState.bareEntry(of: value)
+            return own(key, value) ?? ([submission] + context.submissions).compactMap { $0.offers[entry] }.first
+        }
+        self.ports = ports
         adopt()
         agreeOnTraits()
         shareOffsite()
@@ -55,7 +61,11 @@ package struct StateMerge {
         }
         let edited = state
         let agreed = StateEdit.agreed(among: context.submissions.map(\.proposals), memberCount: context.members.count)
-        apply(state.admitted(proposals: agreed), by: "the files of most members")
+        let admitted: [StateEdit] = state.admitted(proposals: agreed)
+        apply(
+            state.keepingAccounts(in: admitted, own: submission.proposals, of: context.submitter, ports),
+            by: "the files of most members"
+        )
         if state.revision != edited.revision {
             needsHandOver = !SharedSettings.needingRestart(from: edited.entries, to: state.entries).isEmpty
         }
@@ -89,7 +99,12 @@ package struct StateMerge {
         let origin: CellState.Origin = state.origin(members: context.members)
         guard origin != .own else { return state.adopt(files: [], declarations: "", members: context.members) }
         let followsFile: Bool = origin == .new && state.hasAdoptedFiles
-        state.adopt(files: files.differing(from: state), declarations: files.declarations, members: context.members)
+        // A configuration without any account changes none.
+        let keepsAccounts: Bool = origin == .restored && EntryKind.declared.entries(in: files.entries).isEmpty
+        let edits: [StateEdit] = files.differing(from: state).filter {
+            !keepsAccounts || !EntryKind.declared.contains($0.key)
+        }
+        state.adopt(files: edits, declarations: files.declarations, members: context.members)
         files.adoptIdentities(into: &state, wasOfCell: origin == .restored)
         let inputs: [FileInput] =
             files.inputs(
@@ -138,8 +153,12 @@ package struct StateMerge {
 
     private mutating func accept(_ offers: [String: String]) {
         let entries = state.entries
-        let wanted = Set(DeclaredEntries.digests(in: entries).compactMap { MemberSecrets.secretKey($0, in: entries) })
-        remove(.secret) { !wanted.contains($0) }
+        let digests: Set<String> = DeclaredEntries.digests(in: entries)
+        let wanted: Set<String> = Set(digests.compactMap { MemberSecrets.secretKey($0, in: entries) })
+            .union(digests.map(CellState.bareEntry(of:)))
+        // A new cell keeps the secrets of its single node until the members agree on a sealing key.
+        let isAgreed: Bool = entries[MemberSecrets.sealingTrait] != nil
+        remove(.secret) { isAgreed ? !wanted.contains($0) : !digests.contains(EntryPath($0).name) }
         set(
             offers.filter { key, value in
                 guard EntryKind.crl.contains(key) else { return wanted.contains(key) && entries[key] == nil }
@@ -155,7 +174,7 @@ package struct StateMerge {
         verdict.invalid.merge(errors) { $1 }
         verdict.stale += state.apply(edits.filter { errors[$0.key] == nil })
         state.noteAsDeclared(since: former, ports)
-        state.settleSecrets(since: former, ports)
+        state.settleSecrets(since: former, spared: former.continuedSecrets(in: edits, ports), ports)
         state.recordIdentities(since: former, by: author, at: context.time, ports)
         state.noteFileEdits(since: former, by: author, at: context.time)
     }

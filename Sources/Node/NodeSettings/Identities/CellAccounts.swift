@@ -7,6 +7,8 @@ import Replication
 struct CellAccounts: Sendable {
     private(set) var all: [NodeConfiguration.Account] = []
     private(set) var problems: [UnfitCause: String] = [:]
+    /// The IDs of the declared keys whose secrets are neither in the files nor readable in the state.
+    private(set) var keysWithoutSecret: [String] = []
     private var declared: [NodeConfiguration.Account] = []
     private var identities: [NodeConfiguration.Account] = []
     /// The version and the sealing key of the identities, if they were decoded without errors.
@@ -17,11 +19,18 @@ struct CellAccounts: Sendable {
         let entries: [String: String] = state.entries
         // A restore can put later tombstones beside earlier keys.
         let deleted: Set<String> = Set(state.deletedSecrets.values.joined())
+        func isMarked(_ prefix: String, _ key: NodeConfiguration.Key) -> Bool {
+            entries[prefix + EntryPath.escaped(key.id)] != nil
+        }
         declared = try DeclaredEntries.decode(entries).replacingSecrets { key in
-            guard !deleted.contains(key.secret), entries[CellState.inactivePrefix + EntryPath.escaped(key.id)] == nil
+            guard !deleted.contains(key.secret), !isMarked(CellState.inactivePrefix, key),
+                !isMarked(CellState.withheldPrefix, key)
             else { return nil }
             let secret: String? = secrets.secret(digest: key.secret, in: entries)
-            if secret == nil { problems[.settings] = "it lacks the secret of access key \(key.id)" }
+            if secret == nil {
+                problems[.settings] = "it lacks the secret of access key \(key.id)"
+                keysWithoutSecret.append(key.id)
+            }
             return secret
         }
         source = [entries[EntryKind.identityVersionKey], secrets.identityKey?.fingerprint]
@@ -30,7 +39,8 @@ struct CellAccounts: Sendable {
         } else {
             try decodeIdentities(entries, secrets)
             identities = identities.replacingSecrets { key in
-                !deleted.isEmpty && deleted.contains(MemberSecrets.digest(of: key)) ? nil : key.secret
+                let isDeleted: Bool = !deleted.isEmpty && deleted.contains(MemberSecrets.digest(of: key))
+                return isDeleted || isMarked(CellState.withheldPrefix, key) ? nil : key.secret
             }
         }
         join()

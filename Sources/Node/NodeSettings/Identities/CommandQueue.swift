@@ -51,6 +51,28 @@ package struct CommandQueue: Sendable {
     ///   - make: returns nil if there is nothing to do.
     /// - Throws: the error of `make`, or why the command cannot be written.
     func add(ownerOf model: String?, _ make: () throws -> IdentityCommand?) throws {
+        try whileLocked(ownerOf: model) { owner in
+            guard let command = try make() else { return }
+            let number: Int = try (names.last.flatMap { Int($0.prefix(7)) } ?? 1_000_000) + 1
+            try write(command, as: "\(number)-\(RandomText.make(12, of: RandomText.identifier)).json", owner: owner)
+        }
+    }
+
+    /// Adds the commands of another queue. They keep their names, so a store that has run one does not run it again.
+    package func adopt(_ commands: [IdentityCommand]) throws {
+        try whileLocked(ownerOf: nil) { owner in
+            for command in commands {
+                if let name = command.id { try write(command, as: name, owner: owner) }
+            }
+        }
+    }
+
+    private func write(_ command: IdentityCommand, as name: String, owner: (user: uid_t, group: gid_t)?) throws {
+        try DurableFile.write(Array(CanonicalJSON.encode(command).utf8), to: "\(folder)/\(name)", owner: owner)
+        try DurableFile.syncDirectory(of: folder)
+    }
+
+    private func whileLocked(ownerOf model: String?, _ work: ((user: uid_t, group: gid_t)?) throws -> Void) throws {
         let data: String = URL(fileURLWithPath: folder).deletingLastPathComponent().path
         try FileManager.default.createDirectory(
             at: URL(fileURLWithPath: data).deletingLastPathComponent(),
@@ -62,11 +84,7 @@ package struct CommandQueue: Sendable {
         let lock: Int32 = try Self.open(folder, for: owner, flags: O_NOFOLLOW)
         defer { close(lock) }
         guard flock(lock, LOCK_EX) == 0 else { throw DurableFile.failure(folder) }
-        guard let command = try make() else { return }
-        let number: Int = try (names.last.flatMap { Int($0.prefix(7)) } ?? 1_000_000) + 1
-        let name: String = "\(number)-\(RandomText.make(12, of: RandomText.identifier)).json"
-        try DurableFile.write(Array(CanonicalJSON.encode(command).utf8), to: "\(folder)/\(name)", owner: owner)
-        try DurableFile.syncDirectory(of: folder)
+        try work(owner)
     }
 
     /// Nil unless this process is root, and so can give files away.

@@ -17,12 +17,14 @@ package struct IdentitySet: Equatable, Sendable {
         package let isActive: Bool
         /// Nil for a key of the configuration.
         package let created: String?
+        package var isOfIdentityFile: Bool = false
     }
 
     package struct Principal: Equatable, Sendable {
         package let account: AccountID
         package let declaration: PrincipalDeclaration
         package let isConfigured: Bool
+        package let isOfIdentityFile: Bool
         package var keyCount: Int
     }
 
@@ -31,7 +33,18 @@ package struct IdentitySet: Equatable, Sendable {
     /// The IDs of the keys in ``declared`` that are deactivated.
     var inactive: Set<String> = []
 
+    /// The IDs of the keys that do not work, because a file lacks their account.
+    var withheld: Set<String> = []
+    /// The keys of the entries in ``file`` that the identity file owns; nil if it is that file.
+    var ofIdentityFile: Set<String>?
+
     package init(_ file: IdentityFile) { self.file = file }
+
+    private func works(_ key: NodeConfiguration.Key) -> Bool {
+        !inactive.contains(key.id) && !withheld.contains(key.id)
+    }
+
+    private func works(_ key: IdentityFile.Key) -> Bool { key.active && !withheld.contains(key.id) }
 
     package func contains(_ account: AccountID) -> Bool {
         let id: String = account.description
@@ -51,7 +64,7 @@ package struct IdentitySet: Equatable, Sendable {
             var tenant: TenantFiles.Tenant = TenantFiles.Tenant(account: account.id)
             tenant.organization = account.organizationID
             tenant.organizationPaths = account.organizationPaths
-            tenant.keys = (account.keys + account.principals.flatMap(\.keys)).count { !inactive.contains($0.id) }
+            tenant.keys = (account.keys + account.principals.flatMap(\.keys)).count { works($0) }
             tenant.users = account.principals.count { $0.declaration.kind == .user }
             tenant.roles = account.principals.count { $0.declaration.kind == .role }
             for (quota, value) in account.quotas { tenant.quotas[quota.rawValue] = value }
@@ -63,7 +76,7 @@ package struct IdentitySet: Equatable, Sendable {
             tenant.name = account.name
             tenant.organization = account.organization?.id ?? tenant.organization
             tenant.organizationPaths = account.organization?.paths ?? tenant.organizationPaths
-            tenant.keys += (account.keys + account.principals.flatMap(\.keys)).count(where: \.active)
+            tenant.keys += (account.keys + account.principals.flatMap(\.keys)).count { works($0) }
             let configured: Set<String> = names[id] ?? []
             let own = account.principals.filter { !configured.contains("\($0.kind)/\($0.name.lowercased())") }
             tenant.users += own.count { $0.kind == "user" }
@@ -82,40 +95,56 @@ package struct IdentitySet: Equatable, Sendable {
                 + account.principals.map { ($0.declaration.arn(in: account.id), $0.keys) }
             for (arn, keys) in owners {
                 found += keys.map {
-                    Key(id: $0.id, account: account.id, owner: arn, isActive: !inactive.contains($0.id), created: nil)
+                    Key(id: $0.id, account: account.id, owner: arn, isActive: works($0), created: nil)
                 }
             }
         }
         for account in file.accounts {
             guard let id = AccountID(account.id) else { continue }
-            let owners: [(arn: String, keys: [IdentityFile.Key])] =
-                [("arn:aws:iam::\(id):root", account.keys)] + account.principals.map { ($0.arn(in: account), $0.keys) }
-            for (arn, keys) in owners {
-                found += keys.map { Key(id: $0.id, account: id, owner: arn, isActive: $0.active, created: $0.created) }
+            func add(_ keys: [IdentityFile.Key], of arn: String, at entry: String) {
+                for one in keys {
+                    var key: Key = Key(id: one.id, account: id, owner: arn, isActive: works(one), created: one.created)
+                    key.isOfIdentityFile = ofIdentityFile?.contains(EntryPath.child(of: entry, "key", one.id)) ?? true
+                    found.append(key)
+                }
             }
+            add(account.keys, of: "arn:aws:iam::\(id):root", at: EntryKind.identity.key(account.id))
+            for one in account.principals { add(one.keys, of: one.arn(in: account), at: Self.entry(one, of: account)) }
         }
         return found
+    }
+
+    private static func entry(_ principal: IdentityFile.Principal, of account: IdentityFile.Account) -> String {
+        EntryPath.child(of: EntryKind.identity.key(account.id), principal.kind, principal.name.lowercased())
     }
 
     package var principals: [Principal] {
         var found: [Principal] = []
         var places: [String: Int] = [:]
-        func add(_ declaration: PrincipalDeclaration, of account: AccountID, keys: Int, isConfigured: Bool) {
+        func add(_ declaration: PrincipalDeclaration, of account: AccountID, keys: Int, entry: String?) {
             let name: String = "\(account)/\(declaration.kind)/\(declaration.name.lowercased())"
             if let place = places[name] { return found[place].keyCount += keys }
             places[name] = found.count
-            found.append(.init(account: account, declaration: declaration, isConfigured: isConfigured, keyCount: keys))
+            found.append(
+                Principal(
+                    account: account,
+                    declaration: declaration,
+                    isConfigured: entry == nil,
+                    isOfIdentityFile: entry.map { ofIdentityFile?.contains($0) ?? true } ?? false,
+                    keyCount: keys
+                )
+            )
         }
         for account in declared {
             for one in account.principals {
-                add(one.declaration, of: account.id, keys: one.keys.count, isConfigured: true)
+                add(one.declaration, of: account.id, keys: one.keys.count, entry: nil)
             }
         }
         for account in file.accounts {
             guard let id = AccountID(account.id) else { continue }
             for one in account.principals {
                 if let declaration = one.declaration {
-                    add(declaration, of: id, keys: one.keys.count, isConfigured: false)
+                    add(declaration, of: id, keys: one.keys.count, entry: Self.entry(one, of: account))
                 }
             }
         }
@@ -285,6 +314,7 @@ extension IdentitySet {
         guard let account = found.first?.account else {
             throw Failure(description: "there is no access key \(id)", kind: .noTenant)
         }
+        if action == .activate { withheld.remove(id) }
         if found.contains(where: { $0.created != nil }) {
             if action == .delete {
                 try file.changeKey(id) { _ in nil }

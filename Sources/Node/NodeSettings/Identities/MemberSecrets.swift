@@ -1,5 +1,6 @@
 import Brokers
 import MQTT
+import Replication
 import SansIO
 
 /// The secrets that a member has found in its files. It remembers earlier ones, because the cell may still use them.
@@ -54,9 +55,24 @@ package struct MemberSecrets: Sendable {
     /// The digest for the entry of an access key. If no known key opens its secret, the sealed text stands for that.
     func digest(ofEntry entry: String, _ value: String) -> String {
         guard let key = IdentityFile.Key(entry: entry, value) else { return value }
-        let secret: String? = sealingKeys.values.lazy.compactMap { try? $0.open(key.sealed, keyID: key.id) }.first
-        return Self.digest(of: NodeConfiguration.Key(id: key.id, secret: secret ?? key.sealed))
+        return Self.digest(of: NodeConfiguration.Key(id: key.id, secret: open(key) ?? key.sealed))
     }
+
+    private func open(_ key: IdentityFile.Key) -> String? {
+        sealingKeys.values.lazy.compactMap { try? $0.open(key.sealed, keyID: key.id) }.first
+    }
+
+    private static func bareDigest(of secret: String) -> String {
+        Hexadecimal.text(OpenSSLDigest.sha256(Array("busbar bare secret\n\(secret)".utf8)))
+    }
+
+    /// The digest of the secret alone, for the entry of an access key; nil if this member does not know it.
+    func bareDigest(ofEntry entry: String, _ value: String) -> String? {
+        guard let key = IdentityFile.Key(entry: entry, value) else { return bareDigest(ofDeclared: value) }
+        return open(key).map(Self.bareDigest(of:))
+    }
+
+    func bareDigest(ofDeclared digest: String) -> String? { secrets[digest].map(Self.bareDigest(of:)) }
 
     /// What cannot be replicated, but must be the same on whichever member leads.
     func traits(of configuration: NodeConfiguration) -> [String: String] {
@@ -75,22 +91,53 @@ package struct MemberSecrets: Sendable {
     }
 
     static func secretKey(_ digest: String, in entries: [String: String]) -> String? {
-        entries[sealingTrait].map { EntryKind.secret.key("\($0)/\(digest)") }
+        entries[sealingTrait].map { secretKey(digest, sealedWith: $0) }
+    }
+
+    private static func secretKey(_ digest: String, sealedWith fingerprint: String) -> String {
+        EntryKind.secret.key("\(fingerprint)/\(digest)")
     }
 
     func secret(digest: String, in entries: [String: String]) -> String? {
         secrets[digest]
-            ?? Self.secretKey(digest, in: entries).flatMap { entries[$0] }
-            .flatMap { try? sealingKey(for: entries)?.open($0, keyID: digest) }
+            ?? sealingKeys.values.lazy.compactMap { key in
+                entries[Self.secretKey(digest, sealedWith: key.fingerprint)].flatMap {
+                    try? key.open($0, keyID: digest)
+                }
+            }.first
     }
 
-    /// Seals those of the given secrets that the cell lacks. Without a sealing key, they stay on this machine.
+    /// What the cell lacks of the given secrets: each sealed, and its bare digest. Without a sealing key, they stay on this machine.
     func offers(_ digests: Set<String>, to entries: [String: String]) throws -> [String: String] {
-        guard let sealing = entries[Self.sealingTrait].flatMap({ sealingKeys[$0] }) else { return [:] }
-        return try digests.reduce(into: [:]) { offers, digest in
-            guard let key = Self.secretKey(digest, in: entries), entries[key] == nil else { return }
-            offers[key] = try secrets[digest].map { try sealing.seal($0, keyID: digest) }
+        try offers(digests, to: entries, sealing: entries[Self.sealingTrait].flatMap { sealingKeys[$0] })
+    }
+
+    private func offers(_ digests: Set<String>, to entries: [String: String], sealing: SealingKey?) throws -> [String:
+        String]
+    {
+        var offers: [String: String] = [:]
+        for digest in digests {
+            let bare: String = CellState.bareEntry(of: digest)
+            let sealed: String? = sealing.map { Self.secretKey(digest, sealedWith: $0.fingerprint) }
+            guard entries[bare] == nil || sealed.map({ entries[$0] == nil }) == true,
+                let known = secret(digest: digest, in: entries)
+            else { continue }
+            if entries[bare] == nil { offers[bare] = Self.bareDigest(of: known) }
+            if let sealed, entries[sealed] == nil { offers[sealed] = try sealing?.seal(known, keyID: digest) }
         }
+        return offers
+    }
+
+    /// Gives the state of a single node the secrets of its declared keys, because its next file may lack them, and removes all others.
+    func keep(in state: inout CellState) throws {
+        let digests: Set<String> = DeclaredEntries.digests(in: state.entries)
+        let unused: [String] = EntryKind.secret.entries(in: state.entries).keys.filter {
+            !digests.contains(EntryPath($0).name)
+        }
+        let new: [String: String] = try offers(digests, to: state.entries, sealing: endpointKey)
+        let edits: [StateEdit] =
+            unused.map { StateEdit(key: $0, value: nil) } + new.map { StateEdit(key: $0.key, value: $0.value) }
+        if !edits.isEmpty { state.apply(edits) }
     }
 
     /// Gives the cell's services and brokers this member's keys and files, and returns what it lacks.

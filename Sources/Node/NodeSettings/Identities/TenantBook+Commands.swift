@@ -27,12 +27,15 @@ extension TenantBook {
             var set: IdentitySet = IdentitySet(file)
             set.declared = declared
             set.inactive = inactive
+            set.withheld = withheld
+            set.ofIdentityFile = ofIdentityFile
             return set
         }
         set {
             file = newValue.file
             declared = newValue.declared
             inactive = newValue.inactive
+            withheld = newValue.withheld
         }
     }
 

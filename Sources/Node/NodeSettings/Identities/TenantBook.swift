@@ -15,6 +15,10 @@ package struct TenantBook: Sendable {
     package var file: IdentityFile
     /// The IDs of the keys in ``declared`` that a command has deactivated.
     package var inactive: Set<String> = []
+    /// The IDs of the keys that do not work, because a file lacks their account.
+    package var withheld: Set<String> = []
+    /// The keys of the entries in ``file`` that the identity file owns.
+    var ofIdentityFile: Set<String> = []
     /// The digests of deleted secrets, by account. They can only be added.
     package var deletedSecrets: [String: Set<String>] = [:]
     /// The accounts that this change removes because they have moved. Their keys may come back with a move.

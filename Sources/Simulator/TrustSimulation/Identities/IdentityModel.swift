@@ -1,6 +1,7 @@
 import Replication
 
-/// The entries of identities in a simpler form than a node's. Each secret is a word that is used only once.
+/// The entries of identities in a simpler form than a node's. Each secret is a word that is used only once. After a
+/// dot follows the ID of a key that has got it by a renaming.
 enum IdentityEntry {
     static func account(quota: Int, other: Int = 0) -> String { #"{"other":\#(other),"quotas":{"q":\#(quota)}}"# }
 
@@ -10,6 +11,18 @@ enum IdentityEntry {
 
     static func secret(_ key: String, _ value: String) -> String {
         String(value.split(separator: "\"").dropLast(FileSource.accounts.contains(key) ? 0 : 1).last ?? "")
+    }
+
+    static func bare(_ key: String, _ value: String) -> String { "b" + secret(key, value).prefix { $0 != "." } }
+
+    static var ports: IdentityPorts {
+        var ports: IdentityPorts = IdentityPorts(secret: secret)
+        ports.bareSecret = { bare($0, $1) }
+        return ports
+    }
+
+    static func withholding(of key: String) -> String {
+        CellState.withheldPrefix + (key.split(separator: "/").last ?? "")
     }
 
     static func numbers(in account: String) -> (other: Int, quota: Int) {
@@ -52,12 +65,14 @@ struct IdentityCell {
 
     var identities: [String: String] { state.entries.filter { IdentityEntry.isIdentity($0.key) } }
 
-    /// The secrets of all keys, and whether each works.
+    /// The bare secrets of all keys, and whether a key with each is active.
     var secrets: [String: Bool] {
         state.entries.reduce(into: [:]) { found, entry in
             guard IdentityEntry.isKey(entry.key) else { return }
-            found[IdentityEntry.secret(entry.key, entry.value)] =
+            let bare: String = IdentityEntry.bare(entry.key, entry.value)
+            let isActive: Bool =
                 !entry.value.hasPrefix(#"{"active":false"#) && state.entries[IdentityEntry.mark(of: entry.key)] == nil
+            found[bare] = isActive || found[bare] == true
         }
     }
 

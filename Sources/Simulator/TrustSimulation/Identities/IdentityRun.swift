@@ -55,7 +55,7 @@ package struct IdentityRun {
     /// A certificate covers no account of the other cell, and a key has one place.
     private func ports(of cell: Int) -> IdentityPorts {
         let foreign: Set<String> = Set(cells[1 - cell].identities.keys.map(IdentityEntry.account(of:)))
-        var ports: IdentityPorts = IdentityPorts(secret: IdentityEntry.secret)
+        var ports: IdentityPorts = IdentityEntry.ports
         ports.hasData = { $0.utf8.last.map { $0.isMultiple(of: 2) } == true }
         ports.errors = { edits, state in
             let refused: [StateEdit] = edits.filter { edit in
@@ -84,7 +84,11 @@ package struct IdentityRun {
         }
         if IdentityEntry.isKey(key) {
             let isActive: Bool = generator.chance(0.5)
-            if !byCommand, generator.chance(0.4) {
+            if !byCommand, FileSource.accounts.contains(key), generator.chance(0.6) {
+                let id: String = word("K")
+                entries[key] = nil
+                entries["\(CellState.parent(of: key) ?? "")/key/\(id)"] = "\(value.prefix { $0 != "." }).\(id)"
+            } else if !byCommand, generator.chance(0.4) {
                 entries[key] = IdentityEntry.key(at: key, secret: word("s"))
             } else if byCommand, FileSource.accounts.contains(key) {
                 entries[IdentityEntry.mark(of: key)] = isActive ? nil : ""
@@ -137,6 +141,9 @@ extension IdentityRun {
         let refusals: [String: String] = cells[cell].state.take(inputs, by: "a file", at: .zero, ports)
         if refusals.values.contains(where: { $0.contains("earlier") }) { figures["earlier files", default: 0] += 1 }
         if refusals.values.contains(where: { $0.contains("was deleted") }) { figures["dead secrets", default: 0] += 1 }
+        if refusals.values.contains(where: { $0.contains("another key") }) {
+            figures["reused secrets", default: 0] += 1
+        }
         for (source, intent) in intents.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
             checkReload(of: source, intent, member: member, cell: cell, before: source.entries(in: before), refusals)
         }
@@ -160,7 +167,13 @@ extension IdentityRun {
             if after != before { violations.append("a start of one member has changed the accounts") }
             return
         }
+        let isBlank: Bool = source == .accounts && file.isEmpty
         for key in before.keysDiffering(from: after) {
+            let account: String = IdentityEntry.lineage(of: key).last ?? key
+            if IdentityEntry.isKey(key), isBlank || file[account] == nil && refusals[account]?.contains("--yes") == true
+            {
+                violations.append("\(key) has changed, although nobody has agreed to remove its account")
+            }
             let isOwn: Bool = IdentityEntry.lineage(of: key).contains {
                 member.declared.contains($0) && file[$0] == nil
             }
@@ -169,20 +182,26 @@ extension IdentityRun {
             }
             if after[key] != nil, file[key] == nil { violations.append("\(key) comes from no file") }
         }
-        for (key, secret) in member.live.sorted(by: <) where source.contains(key) && file[key] == nil {
-            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret {
+        for (key, secret) in member.live.sorted(by: <) where source.contains(key) && file[key] == nil && !isBlank {
+            let isWithheld: Bool =
+                file[IdentityEntry.lineage(of: key).last ?? key] == nil
+                && cells[cell].state.entries[IdentityEntry.withholding(of: key)] != nil
+            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret, !isWithheld {
                 violations.append("the removal of \(key) is lost")
             }
-            figures["removed keys", default: 0] += 1
+            figures[isWithheld ? "withheld keys" : "removed keys", default: 0] += 1
         }
         for (key, value) in file.sorted(by: <)
         where !known.contains(key) && after[key] == nil && refusals[key] == nil {
-            let isNew: Bool = IdentityEntry.isKey(key) && !ledger.seen.contains(IdentityEntry.secret(key, value))
+            let isNew: Bool = IdentityEntry.isKey(key) && !ledger.seen.contains(IdentityEntry.bare(key, value))
             if isNew { violations.append("the new \(key) is neither applied nor refused") }
         }
         member.live = member.live.filter { !source.contains($0.key) }
         for (key, value) in file where IdentityEntry.isKey(key) && after[key] == value && refusals[key] == nil {
             member.live[key] = IdentityEntry.secret(key, value)
+            if cells[cell].state.entries[IdentityEntry.withholding(of: key)] == member.name {
+                violations.append("\(key) is withheld, although the file has it again")
+            }
         }
     }
 
@@ -215,13 +234,14 @@ extension IdentityRun {
         let before: [String: String] = cells[cell].identities.merging(marks) { $1 }
         var after: [String: String] = edited(before, byCommand: true)
         for (key, value) in before where IdentityEntry.isKey(key) && after[key] == nil {
-            let tombstone: StateEdit = CellState.tombstone(
-                IdentityEntry.secret(key, value),
-                of: IdentityEntry.account(of: key)
-            )
-            after[tombstone.key] = tombstone.value
+            for digest in [IdentityEntry.secret(key, value), IdentityEntry.bare(key, value)] {
+                let tombstone: StateEdit = CellState.tombstone(digest, of: IdentityEntry.account(of: key))
+                after[tombstone.key] = tombstone.value
+            }
         }
-        return before == after ? nil : IdentityCommand(from: before, to: after, by: "a command")
+        var command: IdentityCommand = IdentityCommand(from: before, to: after, by: "a command")
+        command.followSecrets(in: cells[cell].state, IdentityEntry.ports)
+        return before == after ? nil : command
     }
 
     private mutating func run(_ command: IdentityCommand, in cell: Int, ports own: IdentityPorts? = nil) {
@@ -242,7 +262,7 @@ extension IdentityRun {
             if change.after == nil, after[key] != nil { violations.append("the command has not removed \(key)") }
         }
         for (key, value) in former.identities.sorted(by: <) {
-            let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.secret(key, value) : nil
+            let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.bare(key, value) : nil
             if after[key] == nil, removed.isDisjoint(with: IdentityEntry.lineage(of: key)),
                 secret.map(ledger.doomed.contains) != true
             {
@@ -259,19 +279,21 @@ extension IdentityRun {
             return
         }
         let entries: [String: String] = cells[cell].identities.filter { IdentityEntry.account(of: $0.key) == account }
+        let marks: [String] = entries.keys.map(IdentityEntry.withholding(of:))
+        guard marks.allSatisfy({ cells[cell].state.entries[$0] == nil }) else { return }
         let secrets: [String: Bool] = cells[cell].secrets
         var arriving: [String: String] = [:]
         // In the other cell, a command has made all of it.
         for (key, value) in entries.sorted(by: <) {
             let place: String = "identity" + key.drop { $0 != "/" }
             let secret: String? = IdentityEntry.isKey(key) ? IdentityEntry.secret(key, value) : nil
-            arriving[place] =
-                secret.map { IdentityEntry.key(at: place, secret: $0, isActive: secrets[$0] == true) } ?? value
+            let isActive: Bool = secrets[IdentityEntry.bare(key, value)] == true
+            arriving[place] = secret.map { IdentityEntry.key(at: place, secret: $0, isActive: isActive) } ?? value
         }
         for secret in cells[cell].state.deletedSecrets[account] ?? [] {
             arriving[CellState.tombstone(secret, of: account).key] = CellState.tombstone(secret, of: account).value
         }
-        let ports: IdentityPorts = IdentityPorts(secret: IdentityEntry.secret)
+        let ports: IdentityPorts = IdentityEntry.ports
         run(IdentityCommand(from: [:], to: arriving, by: "a move"), in: 1 - cell, ports: ports)
         run(IdentityCommand(from: entries, to: [:], departed: [account], by: "a move"), in: cell, ports: ports)
         let now: [String: Bool] = cells[0].secrets.merging(cells[1].secrets) { $1 }

@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import Replication
 import SansIO
+import StorePorts
 import TestSupport
 import Testing
 
@@ -82,6 +83,34 @@ final class ReloadBench {
         try write("busbar.yaml", text)
         try files.take(.confirm, at: .zero, covers: covers) { _ in true }
         return files.refusals.map(\.description)
+    }
+
+    /// Reloads without consent. Each account has data.
+    @discardableResult
+    func apply(_ text: String) throws -> [String] {
+        try write("busbar.yaml", text)
+        try files.take(.apply, at: .zero, covers: { _ in true }) { _ in true }
+        return files.refusals.map(\.description)
+    }
+
+    /// Starts again with another configuration, after running a command that was made before the file changed.
+    @discardableResult
+    func restart(_ text: String, queuing change: IdentityChange? = nil) throws -> [String] {
+        if let change {
+            let draft = try files.files.draft(on: files.state, by: "", at: .zero) { try $0.apply(change) { _ in true } }
+            try files.files.queue.add(ownerOf: nil) { draft.command }
+        }
+        try write("busbar.yaml", text)
+        let rows = try CellState().rowChanges(to: files.state).compactMap { change in
+            change.value.map { ConfigurationEntry(key: change.key, value: $0, revision: 1) }
+        }
+        let loaded = try LoadedConfiguration(folder.path + "/busbar.yaml", environment: [:])
+        files = try SingleNodeIdentities(loaded, rows: rows, at: .zero)
+        return files.refusals.map(\.description)
+    }
+
+    func run(_ change: IdentityChange) throws {
+        _ = try files.change(by: "", at: .zero) { try $0.apply(change) { _ in true } }
     }
 
     /// The ids of the access keys in force, in order.
