@@ -40,6 +40,9 @@ struct SubscriptionExplanation {
             guard answer["rule"] == nil else {
                 return ["The history of the bus has no event \(event) from the time of \(subscription)."]
             }
+            guard UInt64(event) == nil else {
+                return ["The bus keeps no event with the number \(event) that \(subscription) may see."]
+            }
             return [
                 "The newest events of the bus that \(subscription) may see do not include \(event).",
                 "For an older event, give its sequence number.",

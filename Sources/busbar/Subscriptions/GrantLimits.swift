@@ -2,6 +2,7 @@ import ArgumentParser
 import EventModel
 import EventPattern
 import SansIO
+import StackCalls
 
 /// The options that choose what a grant on a retained bus includes.
 struct GrantLimitOptions: ParsableArguments {
@@ -46,6 +47,10 @@ struct GrantLimitOptions: ParsableArguments {
     func warnings() throws -> [String] {
         let frame: [String] = ["version", "id", "detail-type", "source", "account", "time", "region"]
         return try fields().compactMap { name in
+            if name.contains(/^(Data|Metadata)\./) {
+                return hide.isEmpty
+                    ? "\(name) is taken as it is. Write a field without Data, and metadata as @metadata.KEY." : nil
+            }
             if frame.contains(name) {
                 return hide.isEmpty
                     ? nil : "An event of PutEvents cannot lose its \(name), so this grant includes only raw events."
@@ -56,17 +61,44 @@ struct GrantLimitOptions: ParsableArguments {
         }
     }
 
+    /// Warns of each field that no event in the catalog of the bus has.
+    func compare(withEventsOf bus: String, _ calls: SubscriptionCalls) throws {
+        let names: [String] = try fields().filter { !$0.contains(/^@|^(Data|Metadata)\.|[*?]/) }
+        guard !names.isEmpty else { return }
+        let types: [JSONObject]
+        do throws(CallFailure) {
+            types = try calls.caller.call(.inspect, "DescribeCatalog", ["bus": .string(bus)]).objects("types")
+        } catch {
+            return calls.warn("The fields were not compared with recent events: \(error.message)")
+        }
+        let paths: [[Substring]] = types.flatMap { $0.objects("fields") }.compactMap {
+            $0["path"]?.string?.replacing("[]", with: "").split(separator: ".")
+        }
+        for name in names where !paths.isEmpty {
+            let keys: [Substring] = name.split(separator: ".")
+            guard !paths.contains(where: { $0.starts(with: keys) { $0 == $1 || $0 == "*" } }) else { continue }
+            calls.warn("No recent event has the field \(name). Check its spelling with `busbar bus catalog`.")
+        }
+    }
+
     /// Also takes lists with commas, and the spellings of input paths and of notices.
     private func fields() throws -> [String] {
         var names: [String] = []
         for given in (hide + show).flatMap({ $0.split(separator: ",", omittingEmptySubsequences: false) }) {
-            let name: String = String(given.replacing(/^\s*(\$\.|Data\.(?=detail\b))?|\[\*?\]|\s+$/, with: ""))
+            let name: String = String(
+                given.replacing(/^\s*(\$\.|\$events\.)?|\[\*?\]|\s+$/, with: "").replacing(
+                    /^Data\.(?=(detail|resources)(\.|$))/,
+                    with: ""
+                )
+            )
             guard !name.isEmpty, name.last != ".", !name.contains(/\[\d+\]/) else {
                 throw ValidationError(
                     "'\(given)' is no field. Write it like detail.items.price: the elements of an array have its path."
                 )
             }
-            if !names.contains(name) { names.append(name) }
+            // A raw event can have a key Data itself, so both readings are hidden.
+            let meant: String = name.replacing(/^Metadata\./, with: "@metadata.").replacing(/^Data\./, with: "")
+            for one in hide.isEmpty ? [name] : [meant, name] where !names.contains(one) { names.append(one) }
         }
         return names
     }

@@ -65,8 +65,10 @@ struct SubscriberGrant {
         )
     }
 
+    /// Its limits stay, so that neither another statement nor a later `allow` gives it more than it had.
     func disallow() throws {
         var others: [JSONValue] = []
+        var kept: [String] = []
         let wasListed: Bool = try calls.untilCurrent {
             var policy: EditedPolicy = try bus.readPolicy(calls)
             others = policy.statements
@@ -76,11 +78,7 @@ struct SubscriberGrant {
             guard others.remove(at: index).isEquivalent(to: statement(for: present)) else { throw editedByHand }
             let rest: [String] = present.filter { $0 != id }
             policy.statements.replaceSubrange(index...index, with: rest.isEmpty ? [] : [statement(for: rest)])
-            // Without its limits, another statement could give it more than it had.
-            if !others.compactMap(\.object).contains(where: { kind == .account ? mayAllow($0) : allowsSubscribing($0) })
-            {
-                for part in GrantLimit.Part.allCases { _ = try limits.set(nil, as: part, of: id, in: &policy) }
-            }
+            kept = limits.limits(of: id, in: policy).map(\.summary)
             try write(policy)
             return true
         }
@@ -92,7 +90,8 @@ struct SubscriberGrant {
             return calls.conclude("\(subject) is not in the statement \(sid). Nothing was changed.")
         }
         calls.conclude(
-            "\(subject) is removed from the policy.",
+            "\(subject) is removed from the policy."
+                + (kept.isEmpty ? "" : " If it is allowed again, it still gets \(kept.joined(separator: ", and "))."),
             "\(bus.afterWithdrawal): see `busbar subscription subscribers \(bus.name)`."
         )
     }

@@ -78,6 +78,7 @@ extension SubscriptionCommand {
                 )
             }
             for warning in try limits.warnings() { first.calls.warn(warning) }
+            try limits.compare(withEventsOf: first.bus.identifier, first.calls)
             for grant in grants { try grant.allow(with: changes) }
         }
     }

@@ -66,7 +66,8 @@ enum SubscriptionText {
     private static func lastName(_ arn: JSONValue?) -> String { String(text(arn).split(separator: "/").last ?? "-") }
 
     private static func state(of target: JSONObject) -> String {
-        text(target["state"]) + (target["guardrail"]?.string.map { " \($0)" } ?? "")
+        (target["state"] == "active" && target["brokenFields"] != nil ? "broken" : text(target["state"]))
+            + (target["guardrail"]?.string.map { " \($0)" } ?? "")
             + (target["laggingSince"] == nil ? "" : ", lagging") + (target["failure"] == nil ? "" : ", failing")
     }
 }

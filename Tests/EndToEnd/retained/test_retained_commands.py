@@ -13,13 +13,13 @@ from harness import A, B, bus_arn, receive, until
 SHOP = ("--source", "shop", "--detail-type", "placed")
 
 
-def busbar(tenant, *words, status=0, **options):
-    """Returns the output, or that of errors if the command fails."""
+def busbar(tenant, *words, status=0, warnings=False, **options):
+    """Returns the output, or that of errors if the command fails or `warnings` are asked for."""
     environment = dict(os.environ, AWS_REGION=harness.REGION, AWS_ACCESS_KEY_ID=tenant.key[0], AWS_SECRET_ACCESS_KEY=tenant.key[1])
     options = options or {"stdin": subprocess.DEVNULL}
     result = subprocess.run([BUSBAR, *words, "--endpoint", tenant.origin], env=environment, capture_output=True, text=True, check=False, **options)
     assert result.returncode == status, result.stdout + result.stderr
-    return result.stderr if status else result.stdout
+    return result.stderr if status or warnings else result.stdout
 
 
 def result(tenant, *words, **options):
@@ -220,11 +220,14 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
         statements = json.loads(result(owner, "bus", "show", "orders")["policy"])["Statement"]
         return [(one["Principal"], one["Condition"]) for one in statements if one["Effect"] == "Deny"]
 
-    busbar(owner, *allow, "--account", "999988887777", "--pattern", '{"detail": {"region": ["eu"]}}', "--hide", "$.detail.email")
+    busbar(owner, *allow, "--account", "999988887777", "--pattern", '{"detail": {"region": ["eu"]}}', "--hide", "$.detail.email,Data.detail.email")
     both = {"AWS": [A, "999988887777"]}
     only = {"StringNotEquals": {"busbar:EventPattern": ['{"detail":{"region":["eu"]}}']}}
     assert limits() == [(both, only), (both, {"StringLike": {"busbar:Member": ["detail.email"]}})]
-    busbar(owner, "subscription", "disallow", "orders", "--account", "999988887777")
+    other = ("orders", "--account", "999988887777")
+    for verb in ["disallow", "allow"]:
+        assert "all fields except detail.email" in busbar(owner, "subscription", verb, *other)
+    busbar(owner, "subscription", "allow", *other, "--everything")
     busbar(owner, *allow, "--show", "detail.order,detail.items[].sku")
     assert "only the fields detail.order, detail.items.sku" in busbar(owner, *allow)
     assert [principal for principal, _ in limits()] == [{"AWS": [A]}] * 2
@@ -235,7 +238,9 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
     busbar(team, "subscription", "create", "billing", "--bus", bus, "--queue", "orders", "--from", "start", "--pattern", '{"detail": {"order": [0, 1]}}')
     assert json.loads(receive(team.client("sqs"), "orders")["Body"])["detail"] == {"order": 1, "items": [{"sku": "a"}]}
     assert "Data.detail.order must be 0 or 1, but is 2" in busbar(team, "explain", "--subscription", "billing")
-    assert result(team, "explain", "1", "--subscription", "billing")["events"] == []
+    assert "no event with the number 1" in busbar(team, "explain", "1", "--subscription", "billing")
+    warned = busbar(owner, *allow, "--hide", "detail.Email,detail.items.cost", warnings=True)
+    assert "has the field detail.Email" in warned and "has the field detail.items" not in warned
 
     busbar(owner, *allow, "--everything")
     assert limits() == []
@@ -257,6 +262,12 @@ def test_the_subscriber_of_a_classic_bus_learns_why_an_event_did_not_match(clust
     explain = ("explain", put(), "--subscription", "totals")
     until("the history has it", lambda: "detail.total must be 5, but is absent" in busbar(team, *explain))
     assert result(team, "explain", earlier, "--subscription", "totals")["events"] == []
+
+    for detail in ['{"total": 1}'] * 10 + ['{"amount": 1}'] * 2:
+        events.put_events(Entries=[{"EventBusName": bus, "Source": "shop", "DetailType": "placed", "Detail": detail}] * 10)
+    until("the owner sees it broken", lambda: " broken " in busbar(owner, "subscription", "subscribers", "explained"))
+    doctor = [BUSBAR, "doctor", "--admin", cluster[1].admin_url]
+    assert "its contract is broken" in subprocess.run(doctor, capture_output=True, text=True, check=False).stdout
 
     statements = json.loads(events.describe_event_bus(Name="explained")["Policy"])["Statement"]
     deny = {"Sid": "hr", "Effect": "Deny", "Principal": {"AWS": A}, "Action": "events:PutRule", "Resource": statements[0]["Resource"]}

@@ -1,14 +1,37 @@
 import Accounting
 import Delivery
 import EventModel
+import Health
 import Router
 import RuleCatalog
 import SansIO
 import StorePorts
 
-/// Finds the subscribers whose backlog can make a bus refuse events.
+/// Finds the subscribers whose backlog can make a bus refuse events, and those whose contract is broken.
 package enum SubscriberCheck {
     private static let maximumFindings: Int = 20
+
+    /// The owner of a bus and its subscriber can both have a record.
+    package static func findings(_ health: HealthMonitor) -> [Finding] {
+        var counts: [TextKey: Int] = [:]
+        for name in health.troubledAccounts.flatMap(health.names(of:)) {
+            guard let fields = health.status(of: name)?.condition.brokenFields, !fields.isEmpty else { continue }
+            counts[TextKey(name.rule)] = max(counts[TextKey(name.rule)] ?? 0, fields.count)
+        }
+        return counts.sorted { $0.key < $1.key }.prefix(maximumFindings).map { arn, count in
+            let fields: String = count == 1 ? "a field" : "\(count) fields"
+            let remedy: String =
+                "The publisher sends what it sent before, or the filter, the expression or the grant is changed. "
+                + "The owner of the bus sees the fields with: busbar subscription subscribers BUS"
+            return Finding(
+                .warning,
+                "subscribers",
+                arn.text,
+                "its contract is broken: events have lost \(fields) that it relies on",
+                remedy: remedy
+            )
+        }
+    }
 
     package static func findings(_ router: EventRouter) -> [Finding] {
         let targets: TargetDispatcher = router.targets

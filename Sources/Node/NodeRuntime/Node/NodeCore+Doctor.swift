@@ -1,5 +1,6 @@
 import Accounting
 import AdminAPI
+import Assembly
 import Authorization
 import EmbeddedStore
 import EventModel
@@ -128,7 +129,7 @@ extension NodeCore {
         let (cell, node) = (configuration.cell, configuration.node)
         var findings = MemoryCheck.findings(router.ledger.memory, brake: router.context.brake, node: node)
         findings += OrderCheck.findings(router) + BrokerCheck.findings(parts) + KeptLetterCheck.findings(router)
-        findings += SubscriberCheck.findings(router)
+        findings += SubscriberCheck.findings(router) + SubscriberCheck.findings(parts.health)
         if let problem = cluster?.clockCheck?.problem {
             findings.append(
                 Finding(.error, "clock", node, "it has no uplink: \(problem)", remedy: EdgeClockCheck.remedy)
