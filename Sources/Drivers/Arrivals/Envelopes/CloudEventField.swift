@@ -3,7 +3,7 @@ import SansIO
 /// The last field of the envelope of an event that came as a CloudEvent: its id and extensions, as Base64 of a JSON object.
 ///
 /// Inside the envelope, they pass through every stored and wire format, and through earlier releases. Targets get the envelope
-/// without the field (docs/internals/decisions/0037-egress-proxy-and-cloudevent-attributes.md).
+/// without the field (docs/internals/decisions/sources.md#cloudevents-20).
 package enum CloudEventField {
     private static let opening: [UInt8] = Array(#","busbar-cloudevent":""#.utf8)
     private static var quote: UInt8 { UInt8(ascii: "\"") }
