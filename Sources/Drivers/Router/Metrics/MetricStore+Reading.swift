@@ -62,12 +62,13 @@ extension MetricStore {
                 completion(
                     result.map { rows in
                         var found = ActiveSubjects(region: region)
-                        found.add(fresh, day: today)
                         for (day, row) in zip(days, rows) {
                             if let row, let directory = MetricDirectory(row.value, of: account) {
                                 found.add(directory, day: day)
                             }
                         }
+                        // These come last, so that the order of the pages does not change with each minute.
+                        found.add(fresh, day: today)
                         return found.subjects
                     }
                 )
@@ -111,7 +112,7 @@ extension MetricStore {
     }
 }
 
-/// Subjects of several days, each once. The latest day comes first.
+/// Subjects of several days, each once, in the order in which they were added.
 private struct ActiveSubjects {
     let region: String
     private(set) var subjects: [MetricStore.ActiveSubject] = []
@@ -123,13 +124,14 @@ private struct ActiveSubjects {
 
     mutating func add(_ directory: MetricDirectory, day: Int64) {
         for entry in directory.entries where entry.subject.region.utf8.elementsEqual(region.utf8) {
+            let hours = day * 24 + Int64(entry.lastHour) + 1
+            let end = Timestamp(milliseconds: hours * 3_600_000)
             if let place = places[entry.subject] {
                 subjects[place].entry.join(entry)
+                subjects[place].lastActive = max(end, subjects[place].lastActive)
                 continue
             }
             places[entry.subject] = subjects.count
-            let hours = day * 24 + Int64(entry.lastHour) + 1
-            let end = Timestamp(milliseconds: hours * 3_600_000)
             subjects.append(MetricStore.ActiveSubject(entry: entry, lastActive: end))
         }
     }
