@@ -75,7 +75,9 @@ struct AccountNames {
         for payer: WorkOwner,
         then: @escaping (String?) -> Void
     ) {
-        guard router.context.hosts(account), let name = service.accountName(account) else { return then(nil) }
+        guard router.context.hosts(account), let name = service.accountName(account), !name.isEmpty else {
+            return then(nil)
+        }
         if account == viewer || organization != nil && organization == router.decider.organization(of: account)?.id {
             return then(name)
         }

@@ -233,7 +233,14 @@ extension TenantCommand {
                 return [JSONValue.object(object).text]
             }
             guard accounts.count == 1 else { return ["# Account \(access.account)"] + access.profileLines + [""] }
-            return ["Hand this over to the tenant. The secret is not shown again.", ""] + access.lines
+            var advice: [String] = ["Hand this over to the tenant. The secret is not shown again."]
+            if access.endpoint.hasPrefix("https:") {
+                advice += [
+                    "Unless the tenant's system trusts the API's certificate, it also needs the CA's file in AWS_CA_BUNDLE.",
+                    "After `busbar init`, that is the file that ends in ca.pem, beside the configuration.",
+                ]
+            }
+            return advice + [""] + access.lines
         }
     }
 }

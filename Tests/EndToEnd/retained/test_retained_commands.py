@@ -236,7 +236,10 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
         detail = {"order": number, "region": region, "email": "ann@example.com", "items": [{"sku": "a", "cost": 3}]}
         busbar(owner, "bus", "publish", "orders", *SHOP, json.dumps(detail))
     busbar(team, "subscription", "create", "billing", "--bus", bus, "--queue", "orders", "--from", "start", "--pattern", '{"detail": {"order": [0, 1]}}')
-    assert json.loads(receive(team.client("sqs"), "orders")["Body"])["detail"] == {"order": 1, "items": [{"sku": "a"}]}
+    envelope = json.loads(receive(team.client("sqs"), "orders")["Body"])
+    assert envelope["detail"] == {"order": 1, "items": [{"sku": "a"}]}
+    assert [one["sequence"] for one in result(team, "explain", envelope["id"], "--subscription", "billing")["events"]] == [2]
+    assert f"{bus}\n" in busbar(team, "subscription", "show", "billing")
     assert "Data.detail.order must be 0 or 1, but is 2" in busbar(team, "explain", "--subscription", "billing")
     assert "no event with the number 1" in busbar(team, "explain", "1", "--subscription", "billing")
     warned = busbar(owner, *allow, "--hide", "detail.Email,detail.items.cost", warnings=True)

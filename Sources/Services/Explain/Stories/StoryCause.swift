@@ -96,7 +96,8 @@ struct StoryCause {
                 ? "if the account has moved since then, ask its former cell, which keeps the history: \(command: "busbar explain \(id)")"
                 : "take the \(code: "EventId") from the response of \(code: "PutEvents"), and ask the cell or edge "
                     + "where the event was put. An entry that was refused has no id; its response has the reason. "
-                    + "If it was put on another account's bus, its owner can ask."
+                    + "If it was put on another account's bus, its owner can ask. For a retained bus, a subscriber "
+                    + "asks: \(command: "busbar explain \(id) --subscription NAME")"
         )
     }
 }

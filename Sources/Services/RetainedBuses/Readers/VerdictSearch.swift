@@ -15,7 +15,7 @@ final class VerdictSearch {
     private static let reasonCharacters: Int = 1_024
 
     private let link: FeedLink
-    /// An ID or a sequence; nil for the latest events that do not match.
+    /// The ID of an event or of its envelope, or a sequence; nil for the latest events that do not match.
     private let wanted: String?
     private let log: BusLog
     private let roster: ReaderRoster
@@ -89,7 +89,11 @@ final class VerdictSearch {
 
     private func isCandidate(_ event: RetainedEvent) -> Bool {
         guard let wanted, UInt64(wanted) == nil else { return true }
-        return event.document?[.eventID] == wanted
+        guard let document = event.document else { return false }
+        // A consumer of `Data` sees only the ID in the envelope.
+        return document[.eventID] == wanted
+            || document.hasEnvelope
+                && EnvelopeMember.id.text(in: event.stored, from: document.data.startIndex) == wanted
     }
 
     private func judge(_ completion: FeedCompletion<[FeedVerdict]>) { completion(Result(catching: verdicts)) }
