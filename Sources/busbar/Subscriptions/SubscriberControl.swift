@@ -38,7 +38,11 @@ struct SubscriberControl {
         var input: JSONObject = ["subscriber": try existing()]
         if let time = point.seconds { input["time"] = time } else { input["to"] = point == .start ? "start" : "latest" }
         try home.change(.inspect, "RewindSubscriber", input)
-        home.conclude("The subscription \(parts.name) goes on from \(point).", result: result)
+        home.conclude(
+            "The subscription \(parts.name) goes on from \(point).",
+            "Events that have already failed once are still retried.",
+            result: result
+        )
     }
 
     /// Also removes what an interrupted `create` has left.

@@ -195,7 +195,7 @@ extension SubscriptionCommand {
         @Option(
             name: [.customLong("to"), .customLong("from")],
             help: ArgumentHelp(
-                "Where it goes on: \(LogPoint.forms). `latest` skips all that waits.",
+                "Where it goes on: \(LogPoint.forms). `latest` skips all unread events.",
                 valueName: "time"
             ),
             transform: LogPoint.init

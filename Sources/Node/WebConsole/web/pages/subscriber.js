@@ -56,7 +56,7 @@ const rewind = ({ Name, SubscriberArn: subscriber }, done) =>
     label: "Rewind",
     service: "inspect",
     fields: [
-      pointFields("Go on from", { time: "A time", start: "The beginning", latest: "Now, and skip all that waits" }),
+      pointFields("Go on from", { time: "A time", start: "The beginning", latest: "Now, and skip all unread events" }),
       muted("Events that it has had arrive again, with the same IDs. Other subscribers notice nothing."),
     ],
     request(values) {
