@@ -108,7 +108,7 @@ import Testing
         #expect(try TextFile.read(file) == GroupSettings(cells: ["hub", "hub-b"], port: 8_000).line + former + "\n")
     }
 
-    @Test func aFileFromBeforeTheGrowthKeepsTheCellsOfTheLastStart() throws {
+    @Test func aFileFromBeforeTheGrowthKeepsTheCells() throws {
         try install(cells: 1)
         let before = try TextFile.read(file)
         let machine = try GroupMachine(name: "hub", file: file, data: folder)
@@ -116,7 +116,6 @@ import Testing
             try ConfigurationFile.read(TextFile.read(file), file: file, environment: [:]).configuration
         }
         _ = try machine.list(["hub", "hub-b", "hub-c"])
-        try KnownGroup.record(node())
         let grown = try node().group
         try DurableFile.write(before, to: file)
         #expect(try node().group == grown && node().listeners[0].isShared)

@@ -1,8 +1,8 @@
 import Foundation
 import Yams
 
-/// The section `group` with which a node has last started. A configuration from before `cluster grow` lacks cells that still run on
-/// the machine, and the node would take their port.
+/// The section `group` with which a node has last started, or that a command has given it since. A configuration from before
+/// `cluster grow` lacks cells that still run on the machine, and the node would take their port.
 package enum KnownGroup {
     private static func path(in data: String) -> String { data + "/group.yaml" }
 
@@ -13,9 +13,12 @@ package enum KnownGroup {
         try DurableFile.write(line, to: path)
     }
 
-    /// For a command that changes the cells.
-    static func forget(in data: String) throws {
-        guard unlink(path(in: data)) == 0 || errno == ENOENT else { throw DurableFile.failure(path(in: data)) }
+    /// For a command that changes the cells. A node without a data directory records them at its start.
+    static func record(_ group: GroupSettings, in data: String) throws {
+        var folder = stat()
+        guard stat(data, &folder) == 0 else { return }
+        let owner: (user: uid_t, group: gid_t)? = geteuid() == 0 ? (folder.st_uid, folder.st_gid) : nil
+        try DurableFile.write(Array(group.line.utf8), to: path(in: data), owner: owner)
     }
 
     /// A configuration with the recorded section and a warning, if its own lacks some of the recorded cells; else nil.

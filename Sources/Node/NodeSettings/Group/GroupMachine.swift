@@ -65,9 +65,10 @@ package struct GroupMachine: Sendable {
         let inUse: Node = KnownGroup.completing(root, of: file)?.root ?? root
         guard inUse["group"]?["cells"]?.sequence?.compactMap(\.string) != cells else { return false }
         let port: Int =
-            try root["group"]?["port"]?.wholeNumber
+            try (root["group"] ?? inUse["group"])?["port"]?.wholeNumber
             ?? Int(GroupPorts(of: name, first: name, firstPeerPort: root["peers"]?["port"]?.wholeNumber ?? 0).api)
-        let line: String = GroupSettings(cells: cells, port: port).line
+        let group = GroupSettings(cells: cells, port: port)
+        let line: String = group.line
         let ended: String = text.utf8.last == 0x0A ? text : text + "\n"
         let section: Regex<Substring> = #/^group *:.*\n(?:[ \t].*\n)*/#.anchorsMatchLineEndings()
             .matchingSemantics(.unicodeScalar)
@@ -81,7 +82,7 @@ package struct GroupMachine: Sendable {
             )
         else { throw unusual }
         let path: String = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
-        if let data = root["data"]?.string { try KnownGroup.forget(in: FileFolder(of: file).path(data)) }
+        if let data = root["data"]?.string { try KnownGroup.record(group, in: FileFolder(of: file).path(data)) }
         try DurableFile.write(Array(edited.utf8), to: path, like: path)
         return true
     }
