@@ -163,6 +163,18 @@ struct GrantLimits {
         policy.statements.filter { members(of: $0).contains(id) }.compactMap(GrantLimit.init(statement:))
     }
 
+    /// The limits of statements that a restore or a person has written, as far as they may apply to a grantee.
+    func foreignLimits(of id: String, in policy: EditedPolicy) -> [(sid: String?, limit: GrantLimit)] {
+        policy.statements.compactMap { statement in
+            let sid: String? = statement.object?["Sid"]?.string
+            let principals: String = statement.object?["Principal"]?.text ?? "*"
+            guard sid?.hasBytePrefix(Self.prefix) != true, statement.object?["Effect"] == "Deny",
+                principals.contains(id) || principals.contains("*")
+            else { return nil }
+            return GrantLimit(statement: statement).map { (sid, $0) }
+        }
+    }
+
     /// Replaces one part of a grantee's limits. Returns whether the policy has changed.
     func set(_ limit: GrantLimit?, as part: GrantLimit.Part, of id: String, in policy: inout EditedPolicy)
         throws(SubscriptionFailure) -> Bool

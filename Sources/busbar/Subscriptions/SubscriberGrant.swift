@@ -37,6 +37,7 @@ struct SubscriberGrant {
     /// One write has the grant and its limits, so it is never wider than asked.
     func allow(with changes: [GrantLimit.Part: GrantLimit?]) throws {
         var included: [String] = []
+        var foreign: [(sid: String?, limit: GrantLimit)] = []
         let isNew: Bool = try calls.untilCurrent {
             var policy: EditedPolicy = try bus.readPolicy(calls)
             let index: Int? = position(in: policy)
@@ -53,8 +54,15 @@ struct SubscriberGrant {
                 if try limits.set(limit, as: part, of: id, in: &policy) { isChanged = true }
             }
             included = limits.limits(of: id, in: policy).map(\.summary)
+            foreign = limits.foreignLimits(of: id, in: policy)
             if isChanged { try write(policy) }
             return isChanged
+        }
+        for (sid, limit) in foreign {
+            calls.warn(
+                "\(Self.name(ofStatement: sid)) may limit \(id) to \(limit.summary). "
+                    + "This command leaves it as it is; edit it with \(bus.policyCall) or in the console."
+            )
         }
         let scope: String =
             included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
@@ -83,7 +91,7 @@ struct SubscriberGrant {
             return true
         }
         for other in others.compactMap(\.object) where mayAllow(other) {
-            let name: String = other["Sid"]?.string.map { "The statement \($0)" } ?? "A statement without a Sid"
+            let name: String = Self.name(ofStatement: other["Sid"]?.string)
             calls.warn("\(name) may still let \(id) subscribe. See `\(bus.policyCommand)`.")
         }
         guard wasListed else {
@@ -94,6 +102,10 @@ struct SubscriberGrant {
                 + (kept.isEmpty ? "" : " If it is allowed again, it still gets \(kept.joined(separator: ", and "))."),
             "\(bus.afterWithdrawal): see `busbar subscription subscribers \(bus.name)`."
         )
+    }
+
+    private static func name(ofStatement sid: String?) -> String {
+        sid.map { "The statement \($0)" } ?? "A statement without a Sid"
     }
 
     private var editedByHand: SubscriptionFailure {

@@ -247,6 +247,11 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
 
     busbar(owner, *allow, "--everything")
     assert limits() == []
+    restored = {"Sid": "BusbarRestored1", "Effect": "Deny", "Principal": {"AWS": A}, "Action": "events:CreateSubscriber", "Resource": bus}
+    restored["Condition"] = {"StringLike": {"busbar:Member": "detail.email"}}
+    statements = json.loads(result(owner, "bus", "show", "orders")["policy"])["Statement"]
+    owner.client("eventbridgev2").put_resource_policy(ResourceArn=bus, PolicyDocument=policy(*statements, restored))
+    assert f"BusbarRestored1 may limit {A} to all fields except detail.email" in busbar(owner, *allow, "--everything", warnings=True)
     assert "need a retained bus" in busbar(owner, "subscription", "allow", "default", "--account", A, "--hide", "detail.email", status=1)
 
 
