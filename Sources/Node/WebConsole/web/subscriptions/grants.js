@@ -116,10 +116,6 @@ export const setAllowed = (changes, bus, id, isAllowed, limits = {}) =>
       ? []
       : policy.statements.filter((one) => one !== present && mayAllow(one, id, needed)))
       changes.warnings.push(`The statement ${other.Sid ?? "without a Sid"} may still let ${id} subscribe.`);
-    // Without its limits, another statement could give it more than it had.
-    const mayStay = policy.statements.some(
-      (one) => one !== present && mayAllow(one, sid === accounts ? id : "", needed),
-    );
     const former = policy.text;
     if (isAllowed && (!isRetained(bus) || limits.events || limits.fields)) policy.enableVariables();
     if (members.includes(id) !== isAllowed) {
@@ -127,11 +123,7 @@ export const setAllowed = (changes, bus, id, isAllowed, limits = {}) =>
       const edited = wanted.length > 0 ? [statementFor(Arn, sid, wanted)] : [];
       policy.statements.splice(present ? policy.statements.indexOf(present) : policy.statements.length, 1, ...edited);
     }
-    policy.statements = withLimits(
-      policy.statements,
-      Arn,
-      id,
-      isAllowed || mayStay ? limits : { events: null, fields: null },
-    );
+    // Limits outlast a withdrawal, so that neither another statement nor a later grant gives more than before.
+    policy.statements = withLimits(policy.statements, Arn, id, limits);
     if (policy.text !== former) await write(changes, found, policy);
   });
