@@ -55,7 +55,7 @@ static void put(struct connection *connection) {
     for (int index = 0; index < batch; index++) {
         append_format(&body, "%s{", index ? "\"}," : "\"Entries\":[");
         if (bus) append_format(&body, "\"EventBusName\":\"%s\",", bus);
-        append_format(&body, "\"Source\":\"bench\",\"DetailType\":\"measured\",\"Detail\":\"");
+        append_format(&body, "\"Source\":\"bench\",\"DetailType\":\"%s\",\"Detail\":\"", is_next_selected() ? "selected" : "measured");
         append_event(&body, true);
     }
     append_format(&body, "\"}]}");
@@ -70,7 +70,7 @@ static void start_queue_call(const struct connection *connection) {
 
 static void receive(struct connection *connection) {
     start_queue_call(connection);
-    append_format(&body, "\"MaxNumberOfMessages\":%ld,\"WaitTimeSeconds\":20}", batch);
+    append_format(&body, "\"MaxNumberOfMessages\":%ld,\"WaitTimeSeconds\":20}", pull);
     call(connection, queue_signer(connection), "ReceiveMessage");
 }
 

@@ -35,7 +35,8 @@ static void open_nats(struct connection *connection) {
 
 static void put(struct connection *connection) {
     for (int index = 0; index < batch; index++) {
-        append_format(&output, "PUB bench inbox.%d.%d %zu\r\n%s", process, connection->number, strlen(envelope) + DETAIL_BYTES + 1, envelope);
+        const char *subject = is_next_selected() ? "bench.selected" : "bench";
+        append_format(&output, "PUB %s inbox.%d.%d %zu\r\n%s", subject, process, connection->number, strlen(envelope) + DETAIL_BYTES + 1, envelope);
         append_event(&output, false);
         append(&output, "}\r\n", 3);
     }
@@ -46,9 +47,9 @@ static void put(struct connection *connection) {
 /* A pull request stays open until its whole batch has arrived. */
 static void receive(struct connection *connection) {
     if (expected[connection->number]) return;
-    append_format(&output, "PUB $JS.API.CONSUMER.MSG.NEXT.bench.q%d inbox.%d.%d 12\r\n{\"batch\":%2ld}\r\n", connection->queue, process,
-                  connection->number, batch);
-    expected[connection->number] = batch;
+    append_format(&output, "PUB $JS.API.CONSUMER.MSG.NEXT.bench.q%d inbox.%d.%d 13\r\n{\"batch\":%3ld}\r\n", connection->queue, process,
+                  connection->number, pull);
+    expected[connection->number] = pull;
     flush(connection);
 }
 

@@ -88,8 +88,16 @@ const struct buffer *sign_call(struct signer *signer, const char *operation, con
     return &text;
 }
 
-const char *complete_body(const struct buffer *input) {
+const char *find_body(const struct buffer *input, long *length) {
     static const char field[] = "content-length:";
-    const char *end = strstr(input->bytes, "\r\n\r\n"), *length = strcasestr(input->bytes, field);
-    return end && length && end + 4 + atol(length + strlen(field)) <= input->bytes + input->length ? end + 4 : NULL;
+    const char *end = strstr(input->bytes, "\r\n\r\n"), *found = strcasestr(input->bytes, field);
+    if (!end || !found) return NULL;
+    *length = atol(found + strlen(field));
+    return end + 4;
+}
+
+const char *complete_body(const struct buffer *input) {
+    long length;
+    const char *body = find_body(input, &length);
+    return body && body + length <= input->bytes + input->length ? body : NULL;
 }

@@ -8,6 +8,7 @@
 
 enum { VARIANTS = 4096, DEVICES = 1000, DIGITS = 9 };
 static const char marker[] = "event#";
+_Static_assert(sizeof marker - 1 + DIGITS == EVENT_MARK_BYTES, "a mark is the marker and the digits");
 static char details[VARIANTS][2][DETAIL_BYTES + 200];
 
 int ascending(const void *left, const void *right) {
@@ -69,10 +70,13 @@ void append_detail(struct buffer *buffer, long number, bool escaped) {
     append(buffer, detail, strlen(detail));
 }
 
+const char *find_event(const char *text) { return strstr(text, marker); }
+
 long next_event_number(const char **text) {
-    char *found = strstr(*text, marker);
-    if (!found) return -1;
-    long number = strtol(found + strlen(marker), &found, 10);
-    *text = found;
+    const char *mark = find_event(*text);
+    if (!mark) return -1;
+    char *end;
+    long number = strtol(mark + strlen(marker), &end, 10);
+    *text = end;
     return number;
 }

@@ -38,6 +38,10 @@ enum { DETAIL_BYTES = 1000 };
 void make_details(void);
 /* Appends the detail of the event with this number: as JSON, or escaped for a JSON string. */
 void append_detail(struct buffer *, long number, bool escaped);
+/* A detail has a mark of this size, which ends with the event's number. */
+enum { EVENT_MARK_BYTES = 15 };
+/* The first mark in `text`, or NULL. */
+const char *find_event(const char *text);
 /* The number of the first event in `*text`, which then points behind that number; -1 if there is no event. */
 long next_event_number(const char **text);
 
@@ -61,5 +65,7 @@ struct signer {
 
 /* A signed HTTP/1.1 request, which is valid until the next call. */
 const struct buffer *sign_call(struct signer *, const char *operation, const struct buffer *body);
-/* The body of the HTTP/1.1 message in `input`; NULL until it is complete. */
+/* Where the body of the HTTP/1.1 message in `input` begins, and its announced length; NULL until the head is complete. */
+const char *find_body(const struct buffer *input, long *length);
+/* The same body; NULL until it is complete. */
 const char *complete_body(const struct buffer *input);
