@@ -1,5 +1,6 @@
 """Busbar for the benchmark `fan-out`: cells and edges as `init` and `join` make them, and subscriptions as `subscription create` makes them."""
 
+import functools
 import http.client
 import json
 import re
@@ -15,6 +16,8 @@ from botocore.credentials import Credentials
 from end_to_end_accounts import ACCOUNTS, OWNER, REGION, SECRET, policy
 from end_to_end_servers import Servers, free_ports
 from fan_out_scene import (
+    WEBHOOK_BATCH,
+    WEBHOOK_HOST,
     Layout,
     Scene,
     Subscriber,
@@ -26,6 +29,7 @@ HOST: str = "127.0.0.1"
 CENTRAL: str = f"arn:aws:events:{REGION}:{OWNER}:event-bus/central"
 RULES: str = f"arn:aws:events:{REGION}:{OWNER}:rule/central/"
 PATTERN: str = '{"source": ["bench"], "detail": {"kind": ["order"]}}'
+SELECTIVE_PATTERN: str = json.dumps(json.loads(PATTERN) | {"detail-type": ["selected"]})
 JSON_SERVICES: dict[str, dict[str, str]] = {
     "events": {"version": "1.1", "prefix": "AWSEvents"}, "sqs": {"version": "1.0", "prefix": "AmazonSQS"},
     "retained": {"version": "1.1", "prefix": "AWSEventsV2"},
@@ -43,11 +47,12 @@ class Ports(NamedTuple):
 class Node:
     """A cell of one member, or an edge."""
 
-    def __init__(self, servers: Servers, program: str, name: str, ports: Ports) -> None:
+    def __init__(self, servers: Servers, program: str, name: str, ports: Ports, settings: dict[str, Any]) -> None:
         self.servers: Servers = servers
         self.program: str = program
         self.name: str = name
         self.ports: Ports = ports
+        self.settings: dict[str, Any] = settings
         self.file: Path = servers.folder / f"{name}.yaml"
 
     def run(self, *arguments: str) -> str:
@@ -60,6 +65,8 @@ class Node:
     def install(self, *arguments: str) -> str:
         listeners = ["--listen", f"{HOST}:{self.ports.api}", "--admin-listen", f"{HOST}:{self.ports.admin}"]
         output = self.run(*arguments, "--data", str(self.servers.folder / self.name), *listeners)
+        with self.file.open("a") as file:
+            file.writelines(f"{section}: {json.dumps(value)}\n" for section, value in self.settings.items())
         with (self.servers.folder / "servers.log").open("ab") as log:
             command = [self.program, "serve", "--config", str(self.file)]
             self.servers.processes[self.name] = subprocess.Popen(command, stdout=log, stderr=log, env=self.servers.environment)
@@ -101,17 +108,21 @@ class Client:
             http.client.HTTPSConnection(HOST, key.port, timeout=60, context=trust) if key.tls else http.client.HTTPConnection(HOST, key.port, timeout=60)
         )
 
-    def call(self, service: str, operation: str, **fields: Any) -> str:
-        """Returns the body of the response. Raises OSError if the call is refused, as it is until the cells know each other's accounts."""
+    def sign(self, service: str, operation: str, **fields: Any) -> tuple[str, dict[str, str]]:
+        """The body and the headers of a call."""
         if protocol := JSON_SERVICES.get(service):
-            body = json.dumps(fields)
+            body = json.dumps(fields, separators=(",", ":"))
             headers = {"Content-Type": f"application/x-amz-json-{protocol['version']}", "X-Amz-Target": f"{protocol['prefix']}.{operation}"}
         else:
             body = urllib.parse.urlencode({"Action": operation, "Version": "2010-05-08", **fields})
             headers = {"Content-Type": "application/x-www-form-urlencoded"}
         request = AWSRequest("POST", f"http://{HOST}:{self.key.port}/", headers, body)
         SigV4Auth(Credentials(self.key.key_id, self.key.secret), "events" if service == "retained" else service, REGION).add_auth(request)
-        self.connection.request("POST", "/", body, dict(request.headers))
+        return body, dict(request.headers)
+
+    def call(self, service: str, operation: str, **fields: Any) -> str:
+        """Returns the body of the response. Raises OSError if the call is refused, as it is until the cells know each other's accounts."""
+        self.connection.request("POST", "/", *self.sign(service, operation, **fields))
         response = self.connection.getresponse()
         text = response.read().decode()
         if response.status != 200 or '"ErrorCode"' in text:
@@ -154,20 +165,43 @@ def share_retained_bus(owner: Client, accounts: list[str]) -> str:
     return bus
 
 
-def subscribe_to_retained_bus(client: Client, bus: str, number: int, servers: Servers) -> None:
+def create_webhook(client: Client, url: str) -> str:
+    key = {"ApiKeyAuthParameters": {"ApiKeyName": "x-key", "ApiKeyValue": SECRET}}
+    connection = json.loads(client.call("events", "CreateConnection", Name="webhook", AuthorizationType="API_KEY", AuthParameters=key))
+    destination = client.call(
+        "events", "CreateApiDestination", Name="webhook", ConnectionArn=connection["ConnectionArn"], InvocationEndpoint=url, HttpMethod="POST",
+        InvocationRateLimitPerSecond=1_000_000,
+    )
+    return str(json.loads(destination)["ApiDestinationArn"])
+
+
+def prepare_subscriber(client: Client, number: int, layout: Layout, webhook_port: int, servers: Servers) -> dict[str, Any]:
+    """Creates the role and the receiver for a retained bus, and returns the fields of CreateSubscriber except the bus."""
     account = client.key.account
     name = f"subscriber-{number}"
-    queue = f"arn:aws:sqs:{REGION}:{account}:q{number}"
     trust = policy({"Principal": {"Service": "events.amazonaws.com"}, "Action": "sts:AssumeRole"})
-    servers.wait_until(lambda: client.call("sqs", "CreateQueue", QueueName=f"q{number}"))
-    client.call("iam", "CreateRole", RoleName=name, AssumeRolePolicyDocument=trust)
-    client.call("iam", "PutRolePolicy", RoleName=name, PolicyName="subscription", PolicyDocument=policy({"Action": "sqs:SendMessage", "Resource": queue}))
-    fields = {
-        "FilterConfiguration": {"Filters": [{"Scope": "DATA", "Pattern": PATTERN}]},
-        "InvokeConfiguration": {"TargetArn": queue, "RoleArn": f"arn:aws:iam::{account}:role/{name}"},
-    }
-    servers.wait_until(lambda: client.call("retained", "CreateSubscriber", Name=name, EventBusArn=bus, **fields))
+    servers.wait_until(lambda: client.call("iam", "CreateRole", RoleName=name, AssumeRolePolicyDocument=trust))
+    fields: dict[str, Any] = {}
+    if layout.has_webhooks:
+        action, target = "events:InvokeApiDestination", create_webhook(client, f"https://{WEBHOOK_HOST}:{webhook_port}/{number}")
+        fields["BatchConfiguration"] = {"MaxBatchSize": WEBHOOK_BATCH}
+    else:
+        action, target = "sqs:SendMessage", f"arn:aws:sqs:{REGION}:{account}:q{number}"
+        client.call("sqs", "CreateQueue", QueueName=f"q{number}")
+    client.call("iam", "PutRolePolicy", RoleName=name, PolicyName="subscription", PolicyDocument=policy({"Action": action, "Resource": target}))
     client.connection.close()
+    if layout.reads_past:
+        fields |= {"StartingPosition": "POINT_IN_TIME", "PointInTimeConfiguration": {"PointType": "HORIZON"}}
+    return fields | {
+        "Name": name, "FilterConfiguration": {"Filters": [{"Scope": "DATA", "Pattern": SELECTIVE_PATTERN if layout.is_selective else PATTERN}]},
+        "InvokeConfiguration": {"TargetArn": target, "RoleArn": f"arn:aws:iam::{account}:role/{name}"},
+    }
+
+
+def create_subscribers(bus: str, requests: dict[Client, dict[str, Any]], servers: Servers) -> None:
+    for client, fields in requests.items():
+        servers.wait_until(functools.partial(client.call, "retained", "CreateSubscriber", EventBusArn=bus, **fields))
+        client.connection.close()
 
 
 def open_queue(client: Client, owner: Client, number: int, servers: Servers) -> None:
@@ -207,8 +241,19 @@ def join_edge(hub: Node, edge: Node, account: str) -> Subscriber:
     return Subscriber(edge.ports.api, 0, account, key_id, secret)
 
 
+def trust_webhooks(servers: Servers) -> dict[str, Any]:
+    """Makes the certificate of the load generator's webhooks, and returns the settings with which a node can call them."""
+    key, certificate, both = (servers.folder / f"webhooks.{kind}" for kind in ("key", "crt", "pem"))
+    request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=webhooks"]
+    subprocess.run([*request, "-addext", f"subjectAltName=IP:{WEBHOOK_HOST}", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    both.write_text(key.read_text() + certificate.read_text())
+    servers.load_variables["WEBHOOK_CERTIFICATE"] = str(both)
+    return {"endpoints": {"allowedNetworks": [f"{WEBHOOK_HOST}/32"], "authorities": str(certificate)}}
+
+
 def start_busbar(servers: Servers, program: str, layout: Layout) -> Scene:
-    nodes = [Node(servers, program, name, Ports(*own)) for name, own in free_ports(layout.sites, len(Ports._fields)).items()]
+    settings = trust_webhooks(servers) if layout.has_webhooks else {}
+    nodes = [Node(servers, program, name, Ports(*own), settings) for name, own in free_ports(layout.sites, len(Ports._fields)).items()]
     hub = nodes[0]
     accounts = [subscriber_account(number) for number in range(layout.subscribers)]
     ports = ["--peer-port", hub.ports.peers, "--gossip-port", hub.ports.gossip, "--enrollment-port", hub.ports.enrollment]
@@ -224,18 +269,23 @@ def start_busbar(servers: Servers, program: str, layout: Layout) -> Scene:
     trust = ssl.create_default_context(cafile=servers.folder / f"{hub.name}.ca.pem")
     publisher = Client(owner, trust)
     servers.port = hub.ports.api
-    servers.load_variables = {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "PRODUCER": f"{owner.key_id} {owner.secret}"}
-    if layout.bus == "retained":
-        servers.load_variables["RETAINED_BUS"] = share_retained_bus(publisher, accounts)
-    else:
+    servers.load_variables |= {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "PRODUCER": f"{owner.key_id} {owner.secret}"}
+    clients = [Client(subscriber, trust) for subscriber in subscribers]
+    peer_ports = [node.ports.peers for node in nodes] if layout.sites > 1 else []
+    scene = Scene(subscribers, peer_ports, lambda: sum(node.count_messages() for node in nodes))
+    if layout.bus == "classic":
         share_bus(publisher, accounts)
         servers.load_variables["EVENT_BUS"] = "central"
-    for number, subscriber in enumerate(subscribers):
-        if layout.bus == "retained":
-            subscribe_to_retained_bus(Client(subscriber, trust), servers.load_variables["RETAINED_BUS"], number, servers)
-        elif layout.is_direct:
-            open_queue(Client(subscriber, trust), publisher, number, servers)
-        else:
-            subscribe(Client(subscriber, trust), number, servers)
-    peer_ports = [node.ports.peers for node in nodes] if layout.sites > 1 else []
-    return Scene(subscribers, peer_ports, lambda: sum(node.count_messages() for node in nodes))
+        for number, client in enumerate(clients):
+            if layout.is_direct:
+                open_queue(client, publisher, number, servers)
+            else:
+                subscribe(client, number, servers)
+        return scene
+    bus = servers.load_variables["RETAINED_BUS"] = share_retained_bus(publisher, accounts)
+    webhook_port = free_ports(1, 1)["n0"][0] if layout.has_webhooks else 0
+    requests = {client: prepare_subscriber(client, number, layout, webhook_port, servers) for number, client in enumerate(clients)}
+    if layout.reads_past:
+        return scene._replace(webhook_port=webhook_port, start_reading=lambda: create_subscribers(bus, requests, servers))
+    create_subscribers(bus, requests, servers)
+    return scene._replace(webhook_port=webhook_port)

@@ -1,7 +1,7 @@
 """NATS for the benchmark `fan-out`. Further servers are leaf nodes of the first.
 
 Beside a retained bus, one stream has a durable consumer for each subscriber, and a leaf node has a mirror of it. Beside a classic bus,
-an account exports a subject to accounts with a stream each.
+an account exports a subject to accounts with a stream each. The peer of a webhook is a consumer that pulls as many events.
 """
 
 import functools
@@ -13,6 +13,7 @@ from end_to_end_servers import Servers, call_jetstream, free_ports, make_certifi
 from fan_out_scene import Layout, Scene, Subscriber, subscriber_account
 
 PUBLISHER: str = "publisher"
+SELECTED: str = "bench.selected"
 
 
 class Ports(NamedTuple):
@@ -64,13 +65,15 @@ def start_nats(servers: Servers, program: str, layout: Layout, syncs: bool) -> S
 
     # Only a stream of its own account can acknowledge to the publisher. Without consumers, this one stores nothing.
     stream = {"name": "bench", "storage": "file"}
-    create(hub, PUBLISHER, "STREAM.CREATE.bench", stream | {"retention": "limits" if is_log else "interest"})
+    create(hub, PUBLISHER, "STREAM.CREATE.bench", stream | {"subjects": ["bench", SELECTED], "retention": "limits" if is_log else "interest"})
     for leaf in sites[1:] if is_log else []:
         create(leaf, PUBLISHER, "STREAM.CREATE.bench", stream | {"mirror": {"name": "bench", "external": {"api": f"$JS.{next(iter(ports))}.API"}}})
     subscribers: list[Subscriber] = []
     for number, user in enumerate([PUBLISHER] * len(users) if is_log else users):
         home = sites[layout.site_of(number)]
         consumer = {"durable_name": f"q{number}", "ack_policy": "explicit", "max_ack_pending": 5000}
+        if layout.is_selective:
+            consumer["filter_subject"] = SELECTED
         if not is_log:
             create(home, user, "STREAM.CREATE.bench", stream | {"retention": "workqueue", "no_ack": True})
         create(home, user, f"CONSUMER.CREATE.bench.q{number}", {"stream_name": "bench", "config": consumer})

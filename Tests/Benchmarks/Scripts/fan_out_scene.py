@@ -13,6 +13,10 @@ from end_to_end_servers import Servers
 
 BUSES: list[str] = ["retained", "classic"]
 PLACES: list[str] = ["same-cell", "other-cell", "edges"]
+RECEIVERS: list[str] = ["queues", "webhooks"]
+# Where the load generator serves them. No outgoing connection has this address, so their port stays free.
+WEBHOOK_HOST: str = "127.0.0.2"
+WEBHOOK_BATCH: int = 100
 ENDED_THREADS: str = "ended threads"
 
 
@@ -20,6 +24,11 @@ class Layout(NamedTuple):
     bus: str
     place: str
     subscribers: int
+    has_webhooks: bool = False
+    # Whether the subscribers begin after the last event, and read from the first one.
+    reads_past: bool = False
+    # Whether they want only the events that the load generator marks as selected.
+    is_selective: bool = False
     # Whether the central rules send to the queues, instead of the subscribers' buses.
     is_direct: bool = False
 
@@ -53,13 +62,16 @@ def subscriber_variables(servers: Servers, subscribers: list[Subscriber]) -> dic
     return {"SUBSCRIBERS": str(file)}
 
 
-@dataclass(frozen=True)
-class Scene:
+class Scene(NamedTuple):
     subscribers: list[Subscriber]
     # The ports at which servers accept each other's connections.
     peer_ports: list[int]
     # How many copies have reached the subscribers' queues or streams.
     count_copies: Callable[[], int]
+    # Makes the subscribers that read the past, unless they wait for the consumers to ask.
+    start_reading: Callable[[], None] = lambda: None
+    # 0 if consumers fetch the events.
+    webhook_port: int = 0
 
 
 @dataclass(frozen=True)
