@@ -1,16 +1,18 @@
 """What it costs that each event is on two of three disks: PutEvents at a cell of three nodes, beside a lone node and NATS.
 
-Each call has ten entries and is signed. All processes run on this machine and take turns: a lone node, a cell of three, and three
-NATS servers with a JetStream stream of three replicas that synchronises each write. NATS is measured twice: with one event in
-each message, which counts for the goal, and with the ten events of a call. Run by deploy/bench.
+Each call has ten entries and is signed. All processes run on this machine and take turns: a lone node, a cell of three with a
+classic bus and with a retained one, and three NATS servers with a JetStream stream of three replicas that synchronises each write.
+NATS is measured twice: with one event in each message, and with the ten events of a call. Run by deploy/bench.
 """
 
 import argparse
+import contextlib
 import json
 import os
 import random
 import shutil
 import socket
+import ssl
 import statistics
 import subprocess
 import sys
@@ -24,13 +26,18 @@ import boto3
 
 import bench_put
 from end_to_end_servers import root_key
+from fan_out_busbar import Client
+from fan_out_scene import Subscriber
 
 ACCOUNT, KEY, SECRET = bench_put.ACCOUNT, "AKIABENCHCELL0000000", "a-secret-for-benchmarks-of-forty-letters"
 NAMES = ["west-1", "west-2", "west-3"]
-LEAST_OF_LONE, LEAST_OF_NATS = 0.3, 2
+# The least rate of a side, relative to that of another.
+GOALS: dict[tuple[str, str], float] = {("cell", "lone"): 0.3, ("cell", "nats"): 2, ("retained_cell", "nats_of_ten"): 1}
+COMPARED: list[str] = ["cell", "retained_cell"]
 SIDES: dict[str, str] = {
-    "lone": "a lone node", "cell": "a cell of three nodes",
+    "lone": "a lone node", "cell": "a cell of three nodes", "retained_cell": "a retained bus in a cell of three nodes",
     "baseline_lone": "a lone node of the baseline", "baseline_cell": "a cell of the baseline",
+    "baseline_retained_cell": "a retained bus in a cell of the baseline",
     "nats": "a NATS stream of three replicas", "nats_of_ten": "a NATS stream with ten events in a message",
 }
 
@@ -66,6 +73,7 @@ class Nodes:
             raise
         self.http, self.admin = self.urls[name][:2]
         self.session = _Session(self.http)
+        self.client: Client = Client(Subscriber(ports[name][0], 0, ACCOUNT, KEY, SECRET), ssl.create_default_context())
 
     def _start(self, options, name, ports):
         api, admin, peers = ports[name]
@@ -123,8 +131,51 @@ class Nodes:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
-def varied_body(chance):
-    """A call like that of bench_put, but all of its ids, numbers and words are its own.
+class ClassicBus:
+    """The default bus, with one rule and one queue."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.nodes: Nodes = nodes
+        nodes.make_route()
+
+    def sign(self, entries: list[dict[str, Any]]) -> tuple[str, dict[str, str]]:
+        return self.nodes.client.sign("events", "PutEvents", Entries=entries)
+
+    def count_events(self) -> int:
+        """Waits until the queue has all accepted events."""
+        bench_put.settle(self.nodes)
+        metrics = self.nodes.metrics()
+        accepted, delivered = (metrics.get(name, 0) for name in ("busbar_events_accepted_total", "busbar_deliveries_delivered_total"))
+        if accepted != delivered:
+            raise SystemExit(f"{accepted} events accepted, {delivered} delivered: not the same")
+        return accepted
+
+
+class RetainedBus:
+    """It has no subscribers, as the stream of NATS has no consumers."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.client: Client = nodes.client
+        self.arn: str = self.call("CreateEventBus", Name="bench")["EventBusArn"]
+        self.probes: int = 0
+
+    def call(self, operation: str, **fields: Any) -> Any:
+        # The node may close a connection that is idle during the load.
+        with contextlib.closing(self.client.connection):
+            return json.loads(self.client.call("retained", operation, **fields))
+
+    def sign(self, entries: list[dict[str, Any]]) -> tuple[str, dict[str, str]]:
+        return self.client.sign("retained", "PutEvents", EventBusArn=self.arn, Entries=entries)
+
+    def count_events(self) -> int:
+        """The sequence number of a further event tells how many the log has."""
+        response = self.call("PutEvents", EventBusArn=self.arn, Entries=[{"Source": "bench", "DetailType": "probe", "Detail": "{}"}])
+        self.probes += 1
+        return int(response["Entries"][0]["SequenceNumber"]) - self.probes
+
+
+def varied_entries(chance):
+    """The entries of a call like that of bench_put, but all ids, numbers and words are their own.
 
     The nodes of a cell compress what they send each other, and a call that is sent again and again would hardly take room.
     """
@@ -145,24 +196,25 @@ def varied_body(chance):
             "Source": "bench", "DetailType": "measured", "Detail": json.dumps(detail, separators=(",", ":")),
             "Resources": ["bench-resource"],
         })
-    return json.dumps({"Entries": entries}, separators=(",", ":")).encode()
+    return entries
 
 
-def load(nodes, options, seconds):
+def load(nodes, bus, options, seconds):
     """Runs h2load with a call of its own for each connection.
 
     Returns the requests of each connection: start, status and duration of each.
     """
     chance, commands, connections = random.Random(1), {}, []
     for number in range(options.connections):
-        body, log = varied_body(chance), os.path.join(options.directory, f"requests-{number}.log")
-        with open(log + ".json", "wb") as file:
+        body, headers = bus.sign(varied_entries(chance))
+        log = os.path.join(options.directory, f"requests-{number}.log")
+        with open(log + ".json", "w", encoding="ascii") as file:
             file.write(body)
         if os.path.exists(log):
             os.unlink(log)
         command = ["h2load", "--h1", "-D", str(seconds), "-c", "1", "-t", "1", "-d", log + ".json", "--log-file", log]
-        for name, value in bench_put.signed_headers(nodes, nodes.http, body).items():
-            command += ["-H", f"{name}: {value}"]
+        for name, value in headers.items():
+            command += ["-H", f"{name.lower()}: {value}"]
         commands[log] = command + [nodes.http + "/"]
     loads = {log: subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) for log, command in commands.items()}
     for log, process in loads.items():
@@ -236,27 +288,22 @@ class Streams:
         self.process.wait(60)
 
 
-def measure_nodes(options, names):
+def measure_nodes(options, names, make_bus):
     nodes = Nodes(options, names)
     try:
-        nodes.make_route()
-        load(nodes, options, 1)
-        bench_put.settle(nodes)
-        before, cpu = nodes.metrics(), nodes.cpu_seconds()
-        connections = load(nodes, options, options.seconds)
-        bench_put.settle(nodes)
-        after, cpu = nodes.metrics(), nodes.cpu_seconds() - cpu
+        bus = make_bus(nodes)
+        load(nodes, bus, options, 1)
+        before, cpu = bus.count_events(), nodes.cpu_seconds()
+        connections = load(nodes, bus, options, options.seconds)
+        accepted, cpu = bus.count_events() - before, nodes.cpu_seconds() - cpu
     finally:
         nodes.stop()
-    accepted, delivered = (
-        after[name] - before.get(name, 0) for name in ("busbar_events_accepted_total", "busbar_deliveries_delivered_total")
-    )
     rows = [row for rows in connections for row in rows]
     bad = [row for row in rows if row[1] != 200]
     if bad:
         raise SystemExit(f"{len(bad)} of {len(rows)} requests failed, for example with status {bad[0][1]}")
-    if accepted != delivered or accepted < len(rows) * bench_put.ENTRIES:
-        raise SystemExit(f"{len(rows)} calls answered, {accepted} events accepted, {delivered} delivered: not the same")
+    if accepted < len(rows) * bench_put.ENTRIES:
+        raise SystemExit(f"{len(rows)} calls answered, but only {accepted} events accepted")
     durations, span = under_full_load(connections, options.seconds)
     return {
         "events_per_second": len(durations) * bench_put.ENTRIES / (span / 1e6), "cpu_us": cpu * 1e6 / accepted,
@@ -267,7 +314,8 @@ def measure_nodes(options, names):
 def measure_side(side: str, options: argparse.Namespace) -> dict[str, float]:
     if not side.startswith("nats"):
         program = options.baseline if side.startswith("baseline") else options.busbar
-        return measure_nodes(argparse.Namespace(**vars(options) | {"busbar": program}), NAMES[:1] if side.endswith("lone") else NAMES)
+        names = NAMES[:1] if side.endswith("lone") else NAMES
+        return measure_nodes(argparse.Namespace(**vars(options) | {"busbar": program}), names, RetainedBus if "retained" in side else ClassicBus)
     # Fresh servers each time, which rest while others are measured.
     streams = Streams(options, bench_put.ENTRIES if side == "nats_of_ten" else 1)
     try:
@@ -290,11 +338,11 @@ def measure(options):
     }
 
 
-def ratios_of_cell(found: dict[str, Any]) -> dict[str, float]:
-    """The cell's rate divided by that of each other side: the median of the ratios within each round."""
+def ratios_of(side: str, found: dict[str, Any]) -> dict[str, float]:
+    """This side's rate divided by that of each other side: the median of the ratios within each round."""
     return {
-        name: statistics.median(own / other for own, other in zip(found["cell"]["rates"], row["rates"], strict=True))
-        for name, row in found.items() if name != "cell" and "cell" in found
+        name: statistics.median(own / other for own, other in zip(found[side]["rates"], row["rates"], strict=True))
+        for name, row in found.items() if name != side and side in found
     }
 
 
@@ -303,10 +351,11 @@ def show(found):
     for name, row in found.items():
         cpu = f"{row['cpu_us']:.0f}" if "cpu_us" in row else ""
         print(f"| {SIDES[name]} | {row['events_per_second']:,.0f} | {row['p50_ms']:.1f} and {row['p99_ms']:.1f} ms | {cpu} |")
-    for other, ratio in ratios_of_cell(found).items():
-        least = {"lone": LEAST_OF_LONE, "nats": LEAST_OF_NATS}.get(other)
-        verdict = f"; the goal, {least}, is {'reached' if ratio >= least else 'missed'}" if least else ""
-        print(f"the cell has {ratio:.2f} of the events/s of {SIDES[other]}{verdict}")
+    for side in COMPARED:
+        for other, ratio in ratios_of(side, found).items():
+            least = GOALS.get((side, other))
+            verdict = f"; the goal, {least}, is {'reached' if ratio >= least else 'missed'}" if least else ""
+            print(f"{SIDES[side]} has {ratio:.2f} of the events/s of {SIDES[other]}{verdict}")
 
 
 def main():
@@ -320,21 +369,22 @@ def main():
     parser.add_argument("--connections", type=int, default=32, help="each with one call at a time (32)")
     parser.add_argument("--unencrypted", action="store_true", help="without encryption at rest")
     parser.add_argument("--baseline", metavar="PROGRAM", help="another build of Busbar to measure in the same rounds")
-    parser.add_argument("--sides", nargs="+", choices=SIDES, help="what to measure (all that are available)")
+    parser.add_argument("--sides", nargs="+", choices=SIDES, help="what to measure (all that are available, except baseline_retained_cell)")
     options = parser.parse_args()
     available = [side for side in SIDES if (options.nats or "nats" not in side) and (options.baseline or "baseline" not in side)]
-    options.sides = options.sides or available
+    options.sides = options.sides or [side for side in available if side != "baseline_retained_cell"]
     if missing := [side for side in options.sides if side not in available]:
         parser.error(f"{missing[0]} needs {'NATS' if 'nats' in missing[0] else '--baseline'}")
     if options.baseline and not any("baseline" in side for side in options.sides):
-        parser.error("--baseline needs baseline_cell or baseline_lone among the --sides")
+        parser.error("--baseline needs a side of the baseline among the --sides")
     os.makedirs(options.directory, exist_ok=True)
     members = [f"west/{name}={ACCOUNT}" for name in NAMES]
     command = [options.make_certificates, os.path.join(options.directory, "certs"), *members]
     subprocess.run(command, check=True, stdout=sys.stderr)
     found = measure(options)
     if options.json:
-        print(json.dumps({"benchmark": "cell", "connections": options.connections, **found, "ratios_of_cell": ratios_of_cell(found)}), flush=True)
+        ratios = {f"ratios_of_{side}": ratios_of(side, found) for side in COMPARED}
+        print(json.dumps({"benchmark": "cell", "connections": options.connections, **found, **ratios}), flush=True)
     else:
         show(found)
 
