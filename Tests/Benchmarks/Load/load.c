@@ -129,6 +129,11 @@ static void start_tls(struct connection *connection) {
     connection->tls = SSL_new(context);
     /* Otherwise a read that finds only a session ticket would block. */
     SSL_clear_mode(connection->tls, SSL_MODE_AUTO_RETRY);
+    /* NATS sends many small records. A system call for each would take much of the load generator's time. */
+    if (protocol == &nats_protocol) {
+        SSL_set_read_ahead(connection->tls, 1);
+        SSL_set_default_read_buffer_len(connection->tls, BUFFER_BYTES);
+    }
     SSL_set_fd(connection->tls, connection->socket);
     if (SSL_connect(connection->tls) != 1) fail("TLS", "the handshake failed");
 }
@@ -197,20 +202,29 @@ static void open_connection(struct connection *connection, int number, int polle
     protocol->open(connection);
 }
 
-static void read_responses(struct connection *connection) {
+/* Appends to `input`. Returns false if the connection is gone. */
+static bool read_bytes(struct connection *connection) {
     struct buffer *input = &connection->input;
     size_t room = BUFFER_BYTES - 1 - input->length;
     ssize_t count = connection->tls ? SSL_read(connection->tls, input->bytes + input->length, room)
                                     : read(connection->socket, input->bytes + input->length, room);
-    if (count <= 0 && connection->tls && SSL_get_error(connection->tls, count) == SSL_ERROR_WANT_READ) return;
-    if (count <= 0 && connection->protocol == &webhook_protocol) {
-        close_webhook(connection);
-        return;
+    if (count > 0) input->length += count;
+    input->bytes[input->length] = 0;
+    if (count > 0 || (connection->tls && SSL_get_error(connection->tls, count) == SSL_ERROR_WANT_READ)) return true;
+    if (connection->protocol != &webhook_protocol) fail("read", count ? strerror(errno) : "the connection has closed");
+    close_webhook(connection);
+    return false;
+}
+
+static void read_responses(struct connection *connection) {
+    struct buffer *input = &connection->input;
+    for (bool has_more = true; has_more;) {
+        if (!read_bytes(connection)) return;
+        has_more = connection->tls && SSL_get_read_ahead(connection->tls) && SSL_has_pending(connection->tls);
+        if (has_more && input->length < BUFFER_BYTES - 1) continue;
+        size_t used = connection->protocol->read(connection);
+        memmove(input->bytes, input->bytes + used, input->length -= used);
     }
-    if (count <= 0) fail("read", count ? strerror(errno) : "the connection has closed");
-    input->bytes[input->length += count] = 0;
-    size_t used = connection->protocol->read(connection);
-    memmove(input->bytes, input->bytes + used, input->length -= used);
 }
 
 static bool is_producing(void) { return created + batch <= events && now < start + milliseconds / 1e3; }
