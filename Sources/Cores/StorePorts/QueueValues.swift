@@ -104,9 +104,20 @@ public struct QueueSend: Sendable, Equatable {
     package var usesReserve: Bool = false
     /// A configuration row for the same atomic write.
     package var row: Row?
+    /// A hint with an entry for each message, or none: other queues may get the same bodies. It changes no result.
+    package var bodies: [Body] = []
 
     /// Whether a full disk refuses the send. It takes those that only move deliveries of the store.
     package var needsSpace: Bool { (durable || row != nil) && !usesReserve }
+
+    /// The last bytes of a message.
+    package struct Body: Sendable, Hashable {
+        /// The same for all copies of an event.
+        package let event: UInt64
+        package let count: Int
+
+        package init(event: UInt64, count: Int) { (self.event, self.count) = (event, count) }
+    }
 
     /// A configuration row whose revision nobody checks.
     package struct Row: Sendable, Equatable {

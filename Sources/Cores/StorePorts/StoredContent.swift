@@ -1,7 +1,7 @@
 /// The content of a message on its way into a store, or in the store's memory.
 package enum StoredContent: Sendable, Equatable {
     case whole([UInt8])
-    /// An encrypted value in two parts, of which `event` is the ciphertext in the journal. A store that keeps the message in memory
+    /// An encrypted value in two parts, of which other messages have the same `event`. A store that keeps the message in memory
     /// need not join them, and may return `plaintext` from a receive. It must never write `plaintext`.
     indirect case composite(head: [UInt8], event: [UInt8], plaintext: [UInt8])
 

@@ -7,7 +7,7 @@ package enum StoredPayload {
         /// Stands in memory for an event whose key was deleted.
         case erased = 0xFF42_4500
         case encrypted = 0xFF42_4501
-        /// Two encrypted values, of which the second is shared with the journal.
+        /// Two encrypted values, of which the second is shared with the journal or with other messages.
         case composite = 0xFF42_4502
     }
 

@@ -31,6 +31,22 @@ extension EncryptedStore {
         return .whole(try encrypt(bytes, at: location, under: id))
     }
 
+    /// Encrypts a message whose body other queues may get too. Deleting a customer key must erase the body, so that shares nothing.
+    func encrypt(_ bytes: [UInt8], at location: ValueLocation, under id: DataKeyID, endingWith body: QueueSend.Body)
+        throws(StoreError) -> StoredContent
+    {
+        guard let values, !id.isStored, body.count >= ValueCipher.minimumShared else {
+            return .whole(try encrypt(bytes, at: location, under: id))
+        }
+        do throws(CipherFailure) {
+            let event: RecentAppends.Event = try bodies.event(body, ending: bytes, using: values)
+            if let shared = try values.encrypt(bytes, at: location, under: id, sharing: event) { return shared }
+            return .whole(try values.encrypt(bytes, at: location, under: id))
+        } catch {
+            throw StoreError(.failed, "the data key of \(name(of: location.place)) is unavailable")
+        }
+    }
+
     func encrypt(_ bytes: [UInt8], at location: ValueLocation, under known: DataKeyID? = nil)
         throws(StoreError) -> [UInt8]
     {

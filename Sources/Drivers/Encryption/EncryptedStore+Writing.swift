@@ -66,18 +66,19 @@ extension EncryptedStore {
     package func send(_ send: QueueSend, completion: @escaping StoreCompletion<[RepeatedMessage]>) {
         guard isEnabled else { return base.send(send, completion: counting(completion)) }
         attempt(completion) { () throws(StoreError) in
-            if send.isShortLived { appendsToShare = RecentAppends.maximumAppends }
+            if send.isShortLived, send.bodies.isEmpty { appendsToShare = RecentAppends.maximumAppends }
             var encrypted = send
             let id = currentKey(of: .queue(send.queue))
             let owner: ((QueueMessage) -> KeyedResource?)? = ring?.hasBindings == true ? messageOwners(send.queue) : nil
             for index in send.messages.indices {
                 let (key, content) = (send.messages[index].key, send.messages[index].content)
-                encrypted.messages[index].stored = try encrypt(
-                    content,
-                    at: .message(queue: send.queue, key),
-                    under: owner?(send.messages[index]).flatMap { ring?.usableKey(of: $0) } ?? id,
-                    sharing: sharesCiphertext || send.isShortLived ? key.major : nil
-                )
+                let location: ValueLocation = .message(queue: send.queue, key)
+                let own: DataKeyID = owner?(send.messages[index]).flatMap { ring?.usableKey(of: $0) } ?? id
+                let event: UInt64? = sharesCiphertext || send.isShortLived ? key.major : nil
+                encrypted.messages[index].stored =
+                    send.bodies.isEmpty
+                    ? try encrypt(content, at: location, under: own, sharing: event)
+                    : try encrypt(content, at: location, under: own, endingWith: send.bodies[index])
             }
             if let row = send.row { encrypted.row?.value = try encrypt(row.value, at: .configuration(row.key)) }
             base.send(encrypted, completion: completion)

@@ -27,6 +27,7 @@ package final class EncryptedStore {
     /// The data key for new values of each place.
     var currentKeys: [StorePlace: DataKeyID] = [:]
     var recent: RecentAppends = RecentAppends()
+    var bodies: RecentBodies = RecentBodies()
     /// How many more appends ``recent`` takes for short-lived messages. Each such send renews it.
     var appendsToShare: Int = 0
     /// Operations that began without a key and have not completed. The conversion waits for them.

@@ -2,15 +2,16 @@ import SansIO
 import StorePorts
 
 /// A message or a parked event that ends with the ciphertext that its event has in the journal. The store replaces those
-/// bytes by a reference, so an event is encrypted, written and replicated once for all its queues.
+/// bytes by a reference, so an event is encrypted, written and replicated once for all its queues. The messages of subscribers end in
+/// the same way with one of the ``RecentBodies``, which have the node's key.
 ///
 /// After the marker and the size come an encrypted head and the encrypted event. The head contains the event's time of acceptance
 /// (8 bytes), how many of its first bytes to skip (4), its tag, and the bytes that precede the shared ones.
 extension ValueCipher {
     /// Fewer shared bytes are not worth a second decryption.
-    private static let minimumShared: Int = 256
+    static let minimumShared: Int = 256
 
-    /// Nil if the value has too little of the event, or if either has a customer key or another account.
+    /// Nil if the value has too little of the event, if either has a customer key, or if the event has the key of another account.
     func encrypt(
         _ plaintext: [UInt8],
         at location: ValueLocation,
@@ -18,7 +19,7 @@ extension ValueCipher {
         sharing event: RecentAppends.Event
     ) throws(CipherFailure) -> StoredContent? {
         guard let other = event.ciphertext.withUnsafeBytes({ CiphertextHeader($0) })?.key,
-            !id.isStored, !other.isStored, id.account == other.account
+            !id.isStored, !other.isStored, id.account == other.account || other == .node
         else { return nil }
         let shared = Self.commonSuffix(plaintext, event.plaintext)
         guard shared >= max(Self.minimumShared, event.plaintext.count / 4 * 3) else { return nil }
@@ -54,7 +55,7 @@ extension ValueCipher {
         return (plaintext, header.key)
     }
 
-    private static func commonSuffix(_ left: [UInt8], _ right: [UInt8]) -> Int {
+    static func commonSuffix(_ left: [UInt8], _ right: [UInt8]) -> Int {
         left.withUnsafeBytes { left in right.withUnsafeBytes { left.commonSuffixCount(with: $0) } }
     }
 }

@@ -78,6 +78,8 @@ public struct QueueDelivery: Sendable {
     package var digest: WordPair?
     /// What a subscriber of a retained bus adds.
     package var options: Options?
+    /// The same for the deliveries of one event to all subscribers of a retained bus.
+    package var fingerprint: UInt64 = 0
 
     /// An object, so that the messages of rules stay small.
     package final class Options: Sendable {
@@ -282,6 +284,9 @@ extension QueueDriver {
         )
         send.row = row
         send.isShortLived = state.expectsConsumer(of: send, at: now)
+        if send.isShortLived, batch.allSatisfy({ $0.fingerprint != 0 }) {
+            send.bodies = batch.map { QueueSend.Body(event: $0.fingerprint, count: $0.payload.count) }
+        }
         // The completion does not keep the messages, so an encrypted store can free their plaintext at once.
         store.send(send) { [self, age, available = state.countAvailable(stored)] result in
             usage.store(-added)

@@ -57,6 +57,9 @@ package struct RetainedDocument {
 
     package var isReplay: Bool { bytes.starts(with: Self.replayOpening) }
 
+    /// A hash of the first members, which include the event's ID.
+    package var fingerprint: UInt64 { Fingerprint.of(systemMetadata.prefix(96)) }
+
     /// Whether `Data` is a classic envelope that Busbar has made. A publisher of raw events cannot set the source.
     package var hasEnvelope: Bool { self[.source] != nil && self[.contentType] == PublishedEntry.envelopeType }
 

@@ -92,7 +92,8 @@ private final class ResidentRun {
         now += 1
         let queue = UInt64(pick(1...2))
         switch pick(0...99) {
-        case 0..<22: try deliver()
+        case 0..<14: try deliver()
+        case 14..<22: try carry()
         case 22..<56: try receive(queue)
         case 56..<80:
             var deletions = (received.removeValue(forKey: queue) ?? []).filter { _ in pick(0...9) > 0 }
@@ -122,7 +123,8 @@ private final class ResidentRun {
     private func receive(_ queue: UInt64) throws {
         let (limit, end) = (pick(0...8), now + Int64(pick(0...60)))
         let redrive = pick(0...3) == 0 ? QueueRedrive(maxReceiveCount: 1, deadLetterQueue: 2) : nil
-        let receipt = try test.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive)
+        var receipt = try test.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive)
+        for index in receipt.messages.indices { receipt.messages[index].isDecrypted = false }
         var expected = try model.receive(queue, now: now, limit: limit, hiddenUntil: end, redrive: redrive)
         if receipt.messages.count == limit, receipt.nextVisibleAt != nil {
             // A full receive may name the time only if nothing else is left.
@@ -158,6 +160,22 @@ private final class ResidentRun {
             try compare { try $0.send(send) }
             sent += send.messages.map(\.key)
             if try test.residentCount(send.queue) > 0 { residentSends += 1 }
+        }
+    }
+
+    /// Subscribers get bodies that the journal lacks, some of them long after other subscribers.
+    private func carry() throws {
+        for queue: UInt64 in 1...2 where pick(0...3) > 0 {
+            let bodies = (0..<pick(1...3)).map { _ in noise(Int(now) / 16 + pick(0...3), 1_000) }
+            var send = QueueSend.carrying(bodies, to: queue, in: test, at: now)
+            switch pick(0...19) {
+            case 0: send.isShortLived = false
+            case 1, 2: send.messages[0].content = noise(1, pick(0...5_000))
+            default: break
+            }
+            try compare { try $0.send(send) }
+            sent += send.messages.map(\.key)
+            if try test.residentCount(queue) > 0 { residentSends += 1 }
         }
     }
 

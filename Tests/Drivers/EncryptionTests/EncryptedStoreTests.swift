@@ -84,6 +84,16 @@ private final class Scene: CustomerKeyPort {
         try run { (port ?? store).send(QueueSend(queue: queue, messages: [message], durable: true), completion: $0) }
     }
 
+    /// Sends a subscriber's copy of an event, and returns the end of what the store has.
+    func copy(_ body: [UInt8], of event: UInt64, to queue: UInt64) throws -> [UInt8] {
+        let key = MessageKey(major: 1, minor: 0)
+        let message = QueueMessage(key: key, sentAt: shard.now, visibleAt: shard.now, content: [UInt8(queue)] + body)
+        var send = QueueSend(queue: queue, messages: [message], durable: false)
+        send.bodies = [QueueSend.Body(event: event, count: body.count)]
+        try run { store.send(send, completion: $0) }
+        return Array(try #require(try receive(queue, through: base).first).suffix(body.count))
+    }
+
     func receive(_ queue: UInt64, through port: (any StorePort)? = nil) throws -> [[UInt8]] {
         try run {
             (port ?? store).receive(
@@ -100,6 +110,22 @@ private final class Scene: CustomerKeyPort {
 }
 
 @Suite struct EncryptedStoreTests {
+    @Test func onlyEqualCopiesOfOneEventWithoutACustomerKeyShareTheirCiphertext() throws {
+        let scene = try Scene()
+        try scene.bind(to: "key")
+        let body = [UInt8](repeating: 9, count: 1_000)
+        let cut = [8] + body.dropFirst()
+        let ends = [
+            try scene.copy(body, of: 7, to: 2), try scene.copy(body, of: 7, to: 3), try scene.copy(body, of: 7, to: 1),
+            try scene.copy(cut, of: 7, to: 4), try scene.copy(body, of: 8, to: 5),
+        ]
+        #expect(ends[0] == ends[1] && Set(ends).count == 4 && !ends.contains(body))
+        for queue: UInt8 in 1...5 { #expect(try scene.receive(UInt64(queue)) == [[queue] + (queue == 4 ? cut : body)]) }
+        try scene.run { scene.ring.erase(key: "key", completion: $0) }
+        #expect(try scene.receive(1).isEmpty)
+        #expect(try scene.receive(2) == [[2] + body])
+    }
+
     @Test func aMessageOfAnotherAccountOrInPlaintextIsRefused() throws {
         let scene = try Scene()
         try scene.send([1], to: 1)

@@ -11,12 +11,14 @@ final class ResidentLog {
     final class Row {
         let number: UInt64
         let createdAt: UInt64 = monotonicNanoseconds()
-        /// How many of its messages are resident.
+        /// How many resident messages need it: those that it has added, and those that end with one of its bodies.
         var liveCount: Int = 0
         /// The oldest segment of the journal that they need.
         var segment: UInt64 = .max
         /// Spilling through these keys removes them all.
         var lastKeys: [QueuedKey] = []
+        /// The names of its bodies.
+        fileprivate var bodies: [MessageKey] = []
 
         init(number: UInt64) { self.number = number }
     }
@@ -26,8 +28,15 @@ final class ResidentLog {
         var sentAt: Timestamp
         var receipt: ResidentRecord.Receipt?
         var head: [UInt8]
-        var tail: EventReference
+        var tail: Tail
         var origin: Row
+    }
+
+    /// The bytes that follow the head of a message.
+    enum Tail {
+        case journal(EventReference)
+        /// Nil if a repair has dropped the row that had them.
+        case carried([UInt8]?)
     }
 
     /// The kind of these rows in the family `count`.
@@ -44,6 +53,28 @@ final class ResidentLog {
     private(set) var floor: UInt64 = 0
     /// Earlier floors, each with the note of the journal that covers its deliveries.
     private var notedFloors: Deque<(floor: UInt64, note: UInt64)> = []
+    /// The latest row with each body.
+    private var bodies: [MessageKey: Row] = [:]
+
+    /// Adds a ciphertext, unless a row that stays has it already. Returns that row, and the body's name, which is its tag.
+    func share(_ ciphertext: [UInt8], in batch: RocksBatch) -> (name: MessageKey, row: Row) {
+        ciphertext.withUnsafeBytes { bytes in
+            let tag: Int = bytes.count - CipherSize.tag
+            let name = MessageKey(
+                major: bytes.loadUnaligned(fromByteOffset: tag, as: UInt64.self),
+                minor: bytes.loadUnaligned(fromByteOffset: tag + 8, as: UInt64.self)
+            )
+            if let row = bodies[name], row === current || row.liveCount > 0 { return (name, row) }
+            append(.body(bytes), for: QueuedKey(queue: 0, key: name), to: batch)
+            bodies[name] = current
+            current.bodies.append(name)
+            return (name, current)
+        }
+    }
+
+    private func forgetBodies(of row: Row) {
+        for name in row.bodies where bodies[name] === row { bodies[name] = nil }
+    }
 
     func append(_ record: ResidentRecord, for message: QueuedKey, to batch: RocksBatch) {
         let before = records.count
@@ -58,7 +89,7 @@ final class ResidentLog {
             batch.put(.count, RowKey(Self.kind, current.number), value)
             records.removeAll()
             stored.append(current.number)
-            if current.liveCount > 0 { live.append(current) }
+            if current.liveCount > 0 { live.append(current) } else { forgetBodies(of: current) }
             current = Row(number: current.number + 1)
         }
         guard !notedFloors.isEmpty else { return }
@@ -71,7 +102,7 @@ final class ResidentLog {
 
     /// Call it only while the database has every change of the resident messages.
     func advanceFloor() {
-        while live.first?.liveCount == 0 { live.removeFirst() }
+        while live.first?.liveCount == 0 { forgetBodies(of: live.removeFirst()) }
         floor = live.first?.number ?? current.number
     }
 
@@ -88,10 +119,11 @@ final class ResidentLog {
         }
     }
 
-    /// Discards the unwritten records and reads the stored ones. A repair may have dropped any row, which only repeats deliveries.
+    /// Discards the unwritten records and reads the stored ones. A repair may have dropped any row.
     func replay(_ database: RocksDatabase) throws(StoreError) -> (entries: [QueuedKey: Entry], removed: [DeliveryRef]) {
         records.removeAll()
-        (live, stored) = ([], [])
+        (live, stored, bodies) = ([], [], [:])
+        var found: [MessageKey: (bytes: [UInt8], row: Row)] = [:]
         var entries: [QueuedKey: Entry] = [:]
         var removed: [DeliveryRef] = []
         let rows = database.rows(.count, from: RowKey(Self.kind), before: RowKey(Self.kind + 1))
@@ -101,7 +133,13 @@ final class ResidentLog {
             while let (message, record) = ResidentRecord.read(&reader) {
                 switch record {
                 case .added(let sentAt, let tail, let head):
-                    entries[message] = Entry(sentAt: sentAt, head: Array(head), tail: tail, origin: row)
+                    entries[message] = Entry(sentAt: sentAt, head: Array(head), tail: .journal(tail), origin: row)
+                case .body(let bytes):
+                    found[message.key] = (Array(bytes), row)
+                case .carried(let sentAt, let name, let head):
+                    let body: (bytes: [UInt8], row: Row)? = name == ResidentRecord.noBody ? ([], row) : found[name]
+                    entries[message] =
+                        Entry(sentAt: sentAt, head: Array(head), tail: .carried(body?.bytes), origin: body?.row ?? row)
                 case .received(let receipt):
                     entries[message]?.receipt = receipt
                 case .removed:

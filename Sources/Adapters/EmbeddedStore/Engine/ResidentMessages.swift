@@ -42,23 +42,48 @@ final class ResidentMessages {
                 key: message.key,
                 sentAt: message.sentAt,
                 content: message.stored,
-                origin: log.current
+                origin: log.current,
+                isInJournal: true
             )
             insert(resident, segment: tail.segment, into: queue)
         }
         if let last = messages.last { log.current.lastKeys.append(QueuedKey(queue: number, key: last.key)) }
     }
 
-    /// Adds a message that the log has already.
-    func restore(_ message: QueuedKey, _ entry: ResidentLog.Entry, tail: [UInt8]) {
+    /// Adds messages that the journal lacks. Those that end with the same ciphertext share one record of it.
+    func carry(_ messages: [QueueMessage], to number: UInt64, _ batch: RocksBatch) {
+        let queue: ResidentQueue = resize(number)
+        for message in messages {
+            var body: (name: MessageKey, row: ResidentLog.Row) = (ResidentRecord.noBody, log.current)
+            if case .composite(_, let event, _) = message.stored { body = log.share(event, in: batch) }
+            let key: QueuedKey = QueuedKey(queue: number, key: message.key)
+            message.stored.head.withUnsafeBytes {
+                log.append(.carried(sentAt: message.sentAt, body: body.name, head: $0), for: key, to: batch)
+            }
+            let resident: ResidentMessage = ResidentMessage(
+                key: message.key,
+                sentAt: message.sentAt,
+                content: message.stored,
+                origin: body.row,
+                isInJournal: false
+            )
+            insert(resident, segment: .max, into: queue)
+            if body.row.lastKeys.last?.queue == number { body.row.lastKeys.removeLast() }
+            body.row.lastKeys.append(key)
+        }
+    }
+
+    /// Adds a message that the log has already. `segment` is that of its tail, if the journal has it.
+    func restore(_ message: QueuedKey, _ entry: ResidentLog.Entry, tail: [UInt8], segment: UInt64?) {
         let resident = ResidentMessage(
             key: message.key,
             sentAt: entry.sentAt,
             receipt: entry.receipt,
             content: .whole(entry.head + tail),
-            origin: entry.origin
+            origin: entry.origin,
+            isInJournal: segment != nil
         )
-        insert(resident, segment: entry.tail.segment, into: resize(message.queue))
+        insert(resident, segment: segment ?? .max, into: resize(message.queue))
         entry.origin.lastKeys.append(message)
     }
 
@@ -87,12 +112,14 @@ final class ResidentMessages {
         return queue
     }
 
-    func remove(_ key: QueuedKey, from queue: ResidentQueue, _ batch: RocksBatch) {
-        guard let message = queue.remove(key.key) else { return }
+    /// Returns whether the journal has a delivery for the message.
+    func remove(_ key: QueuedKey, from queue: ResidentQueue, _ batch: RocksBatch) -> Bool {
+        guard let message = queue.remove(key.key) else { return false }
         if resized.last != key.queue { resized.append(key.queue) }
         message.origin.liveCount -= 1
         countMemory(of: message, change: -1)
         log.append(.removed, for: key, to: batch)
+        return message.isInJournal
     }
 
     /// Empties the memory before the log is replayed.

@@ -9,8 +9,10 @@ struct ResidentMessage {
     /// Its only receive. A message spills to rows before a second one.
     var receipt: ResidentRecord.Receipt?
     var content: StoredContent
-    /// The row of the log that added it.
+    /// The first row of the log that it needs.
     let origin: ResidentLog.Row
+    /// Whether the journal keeps its delivery. Otherwise the log is its only copy.
+    let isInJournal: Bool
 
     /// The message with its state, as a send writes it to rows.
     var spilled: QueueMessage {

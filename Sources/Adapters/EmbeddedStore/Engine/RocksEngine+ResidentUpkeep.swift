@@ -14,18 +14,32 @@ extension RocksEngine {
         let (entries, removed) = try residents.log.replay(database)
         for (message, entry) in entries.sorted(by: { $0.key.key < $1.key.key })
         where !residents.discarded.contains(message) {
-            if let tail = try residents.tails.bytes(at: entry.tail) {
-                residents.restore(message, entry, tail: tail)
-                continue
+            switch entry.tail {
+            case .carried(let body): try restoreCarried(message, entry, body: body)
+            case .journal(let place):
+                if let tail = try residents.tails.bytes(at: place) {
+                    residents.restore(message, entry, tail: tail, segment: place.segment)
+                } else {
+                    try giveUp(message, corruptIn: place.segment)
+                }
             }
-            let detail = "the body of message \(message.key.major) of queue \(message.queue) is corrupt"
-            integrity.add(Corruption(segment: entry.tail.segment, detail))
-            guard acceptsLoss else { throw StoreError(.corrupt, detail) }
-            integrity.add(Corruption(file: Corruption.lostEvents, detail: detail))
-            residents.discarded.insert(message)
         }
         // The failed write may have taken effect.
         noteFromStart(removed)
         residents.reportSizes(to: &queues)
+    }
+
+    /// Restores a message that nothing would repeat.
+    func restoreCarried(_ message: QueuedKey, _ entry: ResidentLog.Entry, body: [UInt8]?) throws(StoreError) {
+        guard let body else { return try giveUp(message, corruptIn: nil) }
+        residents.restore(message, entry, tail: body, segment: nil)
+    }
+
+    private func giveUp(_ message: QueuedKey, corruptIn segment: UInt64?) throws(StoreError) {
+        let detail: String = "the body of message \(message.key.major) of queue \(message.queue) is corrupt"
+        if let segment { integrity.add(Corruption(segment: segment, detail)) }
+        guard acceptsLoss || segment == nil else { throw StoreError(.corrupt, detail) }
+        integrity.add(Corruption(file: Corruption.lostEvents, detail: detail))
+        residents.discarded.insert(message)
     }
 }

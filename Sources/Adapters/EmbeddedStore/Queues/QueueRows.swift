@@ -139,6 +139,7 @@ extension RocksEngine {
         let messages = send.messages
         do throws(StoreError) { try findNewest(of: send.queue) } catch { try tolerate(error) }
         if let eventEnds, keepResident(send, eventEnds: eventEnds) { return [] }
+        if carryResident(send) { return [] }
         if residents[send.queue] != nil {
             // Groups take turns with all other messages, whatever their keys.
             try spillResidents(of: send.queue, through: messages.lazy.map { $0.group == nil ? $0.key : .last }.max())

@@ -21,27 +21,42 @@ extension RocksEngine {
 
     /// Keeps the messages of a send in memory. Returns false, and changes nothing, if they need rows.
     func keepResident(_ send: QueueSend, eventEnds ends: [EventEnd]) -> Bool {
+        // The journal may have given up a delivery while the send waited for its turn.
+        guard send.messages[0].key.major > spilled.latest, ends.allSatisfy({ $0.segment >= residents.releasedBefore }),
+            mayReside(send),
+            let tails = residents.tails.find(send.messages, at: ends, headBytes: Self.residentHeadBytes)
+        else { return false }
+        residents.add(send.messages, endingWith: tails, to: send.queue, batch)
+        return true
+    }
+
+    /// The same for the messages of a subscriber, which come with its position and replace no delivery.
+    func carryResident(_ send: QueueSend) -> Bool {
+        guard let row = send.row, send.isShortLived, !send.durable, !send.mayRepeat, send.settling.isEmpty,
+            send.finishing.isEmpty, send.messages.allSatisfy({ $0.stored.head.count <= Self.residentHeadBytes }),
+            mayReside(send)
+        else { return false }
+        residents.carry(send.messages, to: send.queue, batch)
+        putNew(row)
+        return true
+    }
+
+    /// Whether the messages are plain, follow all rows in the order of their keys, and fit into the memory.
+    private func mayReside(_ send: QueueSend) -> Bool {
         guard !groups.isUsed(send.queue) else { return false }
         let state = queues[send.queue]
         guard var previous = state.newest else { return false }
         let queue = residents[send.queue]
         var (bytes, memoryBytes) = (0, 0)
-        for (message, end) in zip(send.messages, ends) {
-            // The journal may have given up the delivery while the send waited for its turn.
-            guard message.key.major > spilled.latest, end.segment >= residents.releasedBefore,
-                message.isPlain, message.key > previous, queue?[message.key] == nil
-            else { return false }
+        for message in send.messages {
+            guard message.isPlain, message.key > previous, queue?[message.key] == nil else { return false }
             previous = message.key
             bytes += message.stored.count + ResidentMessages.overheadBytes
             let (own, shared) = message.stored.memoryBytes
             memoryBytes += own + shared + ResidentMessages.overheadBytes
         }
-        guard residents.memoryBytes + memoryBytes <= configuration.residentBytes,
-            Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 5,
-            let tails = residents.tails.find(send.messages, at: ends, headBytes: Self.residentHeadBytes)
-        else { return false }
-        residents.add(send.messages, endingWith: tails, to: send.queue, batch)
-        return true
+        return residents.memoryBytes + memoryBytes <= configuration.residentBytes
+            && Int(state.bytes + (queue?.size.bytes ?? 0)) + bytes <= configuration.residentBytes / 5
     }
 
     /// Continues a receive that has taken all visible rows.
@@ -75,8 +90,7 @@ extension RocksEngine {
     }
 
     private func removeResident(_ message: QueuedKey, from queue: ResidentQueue) {
-        residents.remove(message, from: queue, batch)
-        noteWhenSynchronised(CollectionOfOne(message.key.delivery))
+        if residents.remove(message, from: queue, batch) { noteWhenSynchronised(CollectionOfOne(message.key.delivery)) }
     }
 
     /// Writes a queue's resident messages up to and including a key to rows; none for nil.
@@ -118,15 +132,19 @@ extension RocksEngine {
     func recoverResidents(settling table: inout IntakeTable) throws(StoreError) {
         let (entries, removed) = try residents.log.replay(try database)
         for (message, entry) in entries.sorted(by: { $0.key.key < $1.key.key }) {
-            // An earlier release, which ignores the log, may have repeated the delivery or added later messages.
-            guard table.contains(message.key.delivery), followsRows(message),
-                let tail = try residents.tails.bytes(at: entry.tail)
-            else {
-                residents.discarded.insert(message)
-                continue
+            switch entry.tail {
+            case .carried(let body): try restoreCarried(message, entry, body: body)
+            case .journal(let place):
+                // An earlier release, which ignores the log, may have repeated the delivery or added later messages.
+                guard table.contains(message.key.delivery), followsRows(message),
+                    let tail = try residents.tails.bytes(at: place)
+                else {
+                    residents.discarded.insert(message)
+                    continue
+                }
+                residents.restore(message, entry, tail: tail, segment: place.segment)
+                _ = table.settle(message.key.delivery, moved: true)
             }
-            residents.restore(message, entry, tail: tail)
-            _ = table.settle(message.key.delivery, moved: true)
         }
         noteFromStart(removed.filter { table.settle($0, moved: true) != .unknown })
         residents.reportSizes(to: &queues)

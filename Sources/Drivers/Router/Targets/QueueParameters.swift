@@ -58,6 +58,7 @@ struct QueueParameters {
     }
 
     func complete(_ delivery: inout QueueDelivery, for record: SubscribedRecord, of subscriber: String) {
+        delivery.fingerprint = record.document.fingerprint
         delivery.groupID = group ?? (isFIFO ? record.defaultGroup : nil)
         if isFIFO { delivery.deduplicationID = deduplicationID ?? record.eventID }
         if let traceHeader { delivery.traceHeader = traceHeader }
