@@ -46,6 +46,7 @@ final class SubscriberPump {
     private var use: ReadBudget.Use = ReadBudget.Use()
     private var isInLine: Bool = false
     private var pageEvents: Int = 16
+    private var lastPageBytes: Int = 0
     private var pageTakenAt: Timestamp?
     private var restsUntil: Timestamp = .zero
     /// Whether events were handed back, so that the next read begins at the position.
@@ -308,9 +309,10 @@ extension SubscriberPump {
 
     private func begin(_ purpose: Purpose, from: BusPosition, events: Int) {
         guard findRoom() else { return }
-        // A read at the head may wait for days, so it is small and reserves nothing.
+        // A read at the head may wait for days, so it reserves nothing, and is small unless the last page was large.
         let isBehind: Bool = from.next < owner.head && purpose != .probe
-        let bytes: Int = isBehind ? host.budget.grant(to: account) : ReadBudget.smallestRead
+        let granted: Int = host.budget.grant(to: account)
+        let bytes: Int = isBehind ? granted : min(granted, max(ReadBudget.smallestRead, 2 * lastPageBytes))
         reads += 1
         let number: Int = reads
         read = (number, purpose)
@@ -365,6 +367,7 @@ extension SubscriberPump {
         count(passed: before, matched: 0)
         if !taken.isEmpty {
             pageTakenAt = host.clock.now
+            lastPageBytes = taken.reduce(0) { $0 + $1.event.stored.count }
             if purpose == .flow { add(.subscriberStartLatency, since: taken.map { $0.event.time }) }
             offer(taken, to: key)
         } else if window.isEmpty, page.next.next >= page.head || page.isLast {
