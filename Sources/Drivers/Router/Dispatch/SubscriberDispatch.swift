@@ -197,24 +197,33 @@ final class SubscriberDispatch {
         var batches: [(items: [Item], bytes: Int)] = []
         // The batch of each event of this round; nil for one that waits on.
         var places: [UInt64: Int?] = [:]
+        let hasChains: Bool = waiting.contains { $0.attempt.predecessor != nil }
+        // The latest batch for each set of parameters, by their text. Adjacent events nearly always have the same.
         var latest: [[UInt8]: Int] = [:]
+        var current: (parameters: JSONObject, text: [UInt8], place: Int?)?
         waiting = waiting.filter { item in
-            let parameters: [UInt8] = JSONValue.object(item.record.parameters).bytes
+            if current?.parameters != item.record.parameters {
+                let text: [UInt8] = JSONValue.object(item.record.parameters).bytes
+                current = (item.record.parameters, text, latest[text])
+            }
             let size: Int = item.record.json.count + 1
             func fits(_ place: Int) -> Bool {
-                let (items, bytes) = batches[place]
-                return !item.isAlone && !items[0].isAlone && items.count < form.maximumBatch
-                    && bytes + size <= form.maximumArrayBytes && items[0].record.parameters == item.record.parameters
+                !item.isAlone && !batches[place].items[0].isAlone && batches[place].items.count < form.maximumBatch
+                    && batches[place].bytes + size <= form.maximumArrayBytes
+                    && batches[place].items[0].record.parameters == item.record.parameters
             }
-            var place: Int? = latest[parameters].flatMap { fits($0) ? $0 : nil }
+            var place: Int? = current?.place.flatMap { fits($0) ? $0 : nil }
             if let required = item.attempt.predecessor.flatMap({ places[$0] }) {
                 place = required.flatMap { fits($0) ? $0 : nil }
             } else if place == nil {
                 place = batches.count
                 batches.append(([], 1))
-                if !item.isAlone { latest[parameters] = place }
+                if !item.isAlone, let text = current?.text {
+                    latest[text] = place
+                    current?.place = place
+                }
             }
-            places[item.attempt.ref.event] = .some(place)
+            if hasChains { places[item.attempt.ref.event] = .some(place) }
             guard let place else { return true }
             batches[place].items.append(item)
             batches[place].bytes += size
