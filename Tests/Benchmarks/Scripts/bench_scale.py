@@ -2,7 +2,8 @@
 
 Starts a release node on loopback for each measurement, fills it with real calls, and measures one operation. Meanwhile another
 account calls every few milliseconds on a connection of its own, and the longest of its calls tells how long the operation kept
-everybody waiting. Run by deploy/bench.
+everybody waiting. The wide cases instead time many operations through the SDK, the command and the console's API, at their
+full size and at a tenth of it. Run by deploy/bench.
 """
 
 import argparse
@@ -10,6 +11,7 @@ import concurrent.futures
 import http.client
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -19,6 +21,7 @@ import sys
 import threading
 import time
 
+import wide_cases
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
@@ -544,17 +547,26 @@ def main():
     parser.add_argument("--certs", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--directory", required=True, help=argparse.SUPPRESS)
     parser.add_argument("--json", action="store_true", help="one JSON object a line")
-    parser.add_argument("--cases", default=",".join(CASES), help=f"some of {','.join(CASES)}; all without it")
+    known = [*CASES, *wide_cases.CASES]
+    parser.add_argument("--cases", default=",".join(known), help=f"some of {', '.join(known)}; `wide` is those from lists on; all without it")
     parser.add_argument("--part", type=float, default=1, help="a part of the usual sizes, such as 0.1 for a quick look (1)")
     parser.add_argument("--rounds", type=int, default=1, help="measurements of each case; the longest wait of all counts (1)")
     options = parser.parse_args()
     if options.rounds < 1:
         parser.error("--rounds must be at least 1")
-    chosen = options.cases.split(",")
-    if unknown := [name for name in chosen if name not in CASES]:
+    chosen = [name for word in options.cases.split(",") for name in (wide_cases.CASES if word == "wide" else [word])]
+    if unknown := [name for name in chosen if name not in known]:
         parser.error(f"there is no case {', '.join(unknown)}")
     os.makedirs(options.directory, exist_ok=True)
-    if not options.json:
+    run_dimensions(options, [name for name in chosen if name in CASES])
+    wide = wide_cases.Options(
+        os.path.abspath(options.busbar), pathlib.Path(options.directory), options.part, options.rounds, options.json, MOST_TIMES
+    )
+    wide_cases.run(wide, [name for name in chosen if name in wide_cases.CASES])
+
+
+def run_dimensions(options, chosen):
+    if chosen and not options.json:
         print("case          usual ms   times 10  ratio  usual MB   times 10  ratio  longest wait ms  reached", flush=True)
     for name in chosen:
         found = compare(options, name)
