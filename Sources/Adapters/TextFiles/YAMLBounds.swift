@@ -1,7 +1,10 @@
 import CYaml
+import EventModel
+import SansIO
 
 /// Measures a YAML text with its aliases before a tree is built. Yams hashes keys and frees nodes recursively, so a few hundred bytes
-/// of aliases could keep it busy for hours, and a long chain of them would overflow the stack.
+/// of aliases could keep it busy for hours, and a long chain of them would overflow the stack. It also finds the
+/// runs of ``CombiningMarks`` that would take quadratic time.
 package struct YAMLBounds {
     /// What a text may expand to.
     package struct Limits {
@@ -84,6 +87,9 @@ package struct YAMLBounds {
         let line: Int = Int(event.start_mark.line) + 1
         switch event.type {
         case YAML_SCALAR_EVENT:
+            guard !Self.hasExcessMarks(event) else {
+                throw Excess(line: line, message: "a key or a value has \(CombiningMarks.excess)")
+            }
             let extent: Extent = Extent(bytes: max(1, Int(event.data.scalar.length)), depth: 1)
             try add(extent, line: line)
             finish(extent, anchor: Self.name(event.data.scalar.anchor))
@@ -130,6 +136,14 @@ package struct YAMLBounds {
         if let anchor { anchors[anchor] = extent }
         guard let last = open.indices.last else { return }
         open[last].depthBelow = max(open[last].depthBelow, extent.depth)
+    }
+
+    /// The parser has resolved the escapes of YAML. Those of JSON count too, because a value may be a policy or a pattern.
+    private static func hasExcessMarks(_ event: yaml_event_t) -> Bool {
+        let length: Int = Int(event.data.scalar.length)
+        guard length > CombiningMarks.safeBytes else { return false }
+        let bytes: [UInt8] = Array(UnsafeMutableBufferPointer<UInt8>(start: event.data.scalar.value, count: length))
+        return CombiningMarks.exceedLimit(inJSON: bytes.span)
     }
 
     private static func name(_ anchor: UnsafeMutablePointer<UInt8>?) -> String? { anchor.map { String(cString: $0) } }

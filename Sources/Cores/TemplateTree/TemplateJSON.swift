@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 import TypedInput
 
 /// Reads JSON with its lines. A YAML parser would refuse some JSON, such as escaped emoji, and misread mistakes such as comments.
@@ -45,7 +46,7 @@ package struct TemplateJSON {
         switch token.kind {
         case .objectStart: return TemplateNode(line: start, .mapping(try members()))
         case .arrayStart: return TemplateNode(line: start, .list(try elements()))
-        case .string: scalar = .string(JSONStrings.text(reader.bytes, token))
+        case .string: scalar = .string(try string(of: token))
         case .number: scalar = .number(String(decoding: reader.bytes[token.range], as: UTF8.self))
         case .true, .false: scalar = .bool(token.kind == .true)
         case .null: scalar = .null
@@ -61,8 +62,8 @@ package struct TemplateJSON {
             let key: JSONToken = try next()
             guard key.kind == .key else { return allowsRepeatedKeys ? all : list.members }
             let keyLine: Int = line
+            let name: String = try string(of: key)
             let member: TemplateNode = try value(beginningWith: try next(), line: keyLine)
-            let name: String = JSONStrings.text(reader.bytes, key)
             if allowsRepeatedKeys {
                 all.append(TemplateNode.Member(key: name, value: member))
             } else {
@@ -78,6 +79,16 @@ package struct TemplateJSON {
             guard token.kind != .arrayEnd else { return elements }
             elements.append(try value(beginningWith: token, line: line))
         }
+    }
+
+    /// Escapes within the text count as marks too, because it may be a policy or a pattern.
+    private func string(of token: JSONToken) throws(TemplateError) -> String {
+        let text: String = JSONStrings.text(reader.bytes, token)
+        guard text.utf8.count > CombiningMarks.safeBytes else { return text }
+        if CombiningMarks.exceedLimit(inJSON: text.utf8.span) {
+            throw TemplateError(line: line, "a key or a value has \(CombiningMarks.excess)")
+        }
+        return text
     }
 
     private mutating func next() throws(TemplateError) -> JSONToken {

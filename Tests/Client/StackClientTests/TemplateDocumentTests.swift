@@ -93,6 +93,21 @@ import Testing
         }
     }
 
+    /// Hashing or comparing such a text takes quadratic time.
+    @Test(arguments: ["\u{301}", #"\u0301"#, #"\\u0301"#])
+    func longRunsOfMarksAreRefusedBeforeTheyAreCompared(mark: String) throws {
+        let forms: [String] = [
+            "a: 1\n\"bMARKS\": 1", "a: 1\nb: \"cMARKS\"", "{\"a\": 1,\n\"bMARKS\":\n1}", "{\"a\":\n\"bMARKS\"}",
+        ]
+        let longest: String = String(repeating: mark, count: 128)
+        for form in forms {
+            _ = try TemplateDocument.parse(form.replacing("MARKS", with: longest))
+            let text: String = form.replacing("MARKS", with: longest + mark)
+            let found: String = outcome { try TemplateDocument.parse(text) }
+            #expect(found.hasPrefix("line 2: a key or a value has more than 128 combining marks"), "\(form)")
+        }
+    }
+
     @Test func whatIsNoTextFileIsRefusedWithoutWaiting() throws {
         let folder = try ProjectFolder()
         try folder.write("zip", [0x50, 0x4B, 3, 4, 0, 0])
