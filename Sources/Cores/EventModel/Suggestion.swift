@@ -2,9 +2,14 @@
 public enum Suggestion {
     /// The candidate with the fewest edits, if they are at most a third of the word's length.
     public static func closest(to word: String, among candidates: [String]) -> String? {
-        let scored = candidates.map { (distance(word.lowercased(), $0.lowercased()), $0) }
+        let lowercased: String = word.lowercased()
+        let length: Int = lowercased.count
+        let mostEdits: Int = max(1, word.count / 3)
+        // An edit changes the length by at most one, so a long word is compared with no short candidate.
+        let near: [String] = candidates.filter { abs($0.lowercased().count - length) <= mostEdits }
+        let scored: [(Int, String)] = near.map { (distance(lowercased, $0.lowercased()), $0) }
         guard let best = scored.min(by: { ($0.0, $0.1) < ($1.0, $1.1) }) else { return nil }
-        return best.0 <= max(1, word.count / 3) ? best.1 : nil
+        return best.0 <= mostEdits ? best.1 : nil
     }
 
     /// The number of edits that turn one text into the other: insertions, removals, replacements, and exchanges of neighbours

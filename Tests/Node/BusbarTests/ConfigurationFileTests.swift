@@ -169,5 +169,7 @@ import Testing
         #expect(Suggestion.closest(to: "prot", among: ["port", "host"]) == "port")
         #expect(Suggestion.closest(to: "pass", among: ["port", "host"]) == nil)
         #expect(Suggestion.closest(to: "listener", among: ["listeners", "limits"]) == "listeners")
+        #expect(Suggestion.closest(to: "listen", among: ["LISTENER", "listeners"]) == "LISTENER")
+        #expect(Suggestion.closest(to: "listen", among: ["listeners", "lis"]) == nil)
     }
 }
