@@ -70,9 +70,9 @@ struct SubscriptionViews {
         try input.finish()
         let access: CallerAccess = service.access(of: request)
         let (chosen, last): ([SubscriptionWay], String?) = {
-            let ways: [TextKey: SubscriptionWay] = ways(named: name, for: access)
-            let arns: [String] = ways.keys.sorted().compactMap { ways[$0]?.arn }
-            return page.cut(arns) { ways[TextKey($0)] }
+            let ways: [TextKey: SubscriptionWay] = ways(named: name, on: page, for: access)
+            let places: [String] = ways.keys.sorted().compactMap { ways[$0]?.place }
+            return page.cut(places) { ways[TextKey($0)] }
         }()
         ask(about: chosen, as: request.call) { answers in
             var views: [JSONValue] = []
@@ -93,8 +93,8 @@ struct SubscriptionViews {
         }
     }
 
-    /// By ARN. A rule that is named by its ARN may send to any region.
-    private func ways(named name: String?, for access: CallerAccess) -> [TextKey: SubscriptionWay] {
+    /// At least those of the page and the next one, by their places. A rule that is named by its ARN may send to any region.
+    private func ways(named name: String?, on page: Page, for access: CallerAccess) -> [TextKey: SubscriptionWay] {
         let (account, region): (AccountID, String) = (access.call.caller.account, access.call.region)
         var ways: [TextKey: SubscriptionWay] = [:]
         func add(_ way: SubscriptionWay?) {
@@ -102,22 +102,34 @@ struct SubscriptionViews {
             let isNamed: Bool = name.map { TextKey($0) == TextKey(way.arn) } ?? false
             let isHere: Bool = way.inbox?.region ?? region == region
             if isNamed || isHere && name.map({ TextKey($0) == TextKey(way.name) }) ?? true {
-                ways[TextKey(way.arn)] = way
+                ways[TextKey(way.place)] = way
             }
         }
         add(name.flatMap { SubscriptionWay(rule: $0, inbox: nil) })
         for binding in router.context.roleBindings.all(of: account) {
             add(SubscriptionWay(rule: binding.rule, inbox: BusAddress(arn: binding.bus)))
         }
-        for bus in router.catalog.state.busNames(of: account, region: region) {
+        let buses: [String] = router.catalog.state.busNames(of: account, region: region)
+        for bus in buses where bus.hasBytePrefix(SubscriptionWay.inboxPrefix) {
             let inbox: BusAddress = BusAddress(region: region, account: account, name: bus)
             add(SubscriptionWay(inbox: inbox, description: router.catalog.state.bus(inbox)?.description))
         }
         let table: ResourceTable<SubscriberRecord> = service.retained.subscribers.table
-        for own in table.names(of: account, region: region) {
+        for own in subscribers(named: name, on: page, of: account, region: region) {
             add(table[table.key(own, of: account, region: region)].map(SubscriptionWay.init))
         }
         return ways
+    }
+
+    /// The names of the subscribers that a page can have, and one more. An account may have 50,000, so no others are read.
+    private func subscribers(named name: String?, on page: Page, of account: AccountID, region: String) -> [String] {
+        if let name { return [SubscriberARN(name)?.name ?? name] }
+        let names: [String] = service.retained.subscribers.table.names(of: account, region: region)
+        let after: TextKey = TextKey(page.after ?? "")
+        let start: Int = names.orderedIndex { (own: String) -> Bool in
+            TextKey(SubscriptionWay.place(ofSubscriber: own, of: account, region: region)) <= after
+        }
+        return Array(names[start...].prefix(page.limit + 1))
     }
 
     /// Makes the caller's own DescribeSubscription or GetSubscriberStatus for each, so that their checks apply.
@@ -152,7 +164,7 @@ struct SubscriptionViews {
 /// What an account itself knows of one of its subscriptions.
 struct SubscriptionWay {
     /// Begins the name of the bus that `busbar subscription create` makes, whose description names the rule.
-    private static let inboxPrefix: String = "subscription-"
+    static let inboxPrefix: String = "subscription-"
 
     /// Of the rule on the owner's bus, or of the subscriber.
     let arn: String
@@ -164,6 +176,17 @@ struct SubscriptionWay {
     let record: SubscriberRecord?
 
     var isKnown: Bool { inbox != nil || record != nil }
+
+    /// What lists are ordered by.
+    var place: String {
+        guard let subscriber = record?.arn else { return arn }
+        return Self.place(ofSubscriber: subscriber.name, of: subscriber.account, region: subscriber.region)
+    }
+
+    /// The ARN without its ID, so that subscribers have the order of their names.
+    static func place(ofSubscriber name: String, of account: AccountID, region: String) -> String {
+        ARN(service: "events", region: region, account: "\(account)", resource: "subscriber/\(name)").description
+    }
 
     init?(rule: String, inbox: BusAddress?) {
         guard let place = BusAddress.rule(arn: rule) else { return nil }

@@ -95,6 +95,32 @@ import Testing
         #expect(api.onBus("DeleteEventBus").error == "" && api.call("DeleteSubscriber", first).error == "")
     }
 
+    /// A page reads only its own names. In the order of the ARNs, `a` would come after `a-b` and `a.b`.
+    @Test(arguments: [1, 2, 4]) func subscriptionsArePagedInTheOrderOfTheirNames(limit: Int) throws {
+        let expected: [String] = ["a", "a-b", "a.b", "b"]
+        let arns: [String] = expected.compactMap { api.subscribe($0).body["SubscriberArn"]?.string }
+        func list(_ fields: String) -> (names: [String], cursor: String?) {
+            let page: JSONObject = api.scene.root("inspect:ListSubscriptions", fields)
+            let items: [JSONValue] = page["subscriptions"]?.array ?? []
+            return (items.compactMap { $0.object?["name"]?.string }, page["cursor"]?.string)
+        }
+        var pages: [[String]] = []
+        var cursor: String?
+        repeat {
+            let after: String = cursor.map { ",'after':'\($0)'" } ?? ""
+            let page: (names: [String], cursor: String?) = list("'limit':\(limit)\(after)")
+            pages.append(page.names)
+            cursor = page.cursor
+        } while cursor != nil && pages.count < 9
+        let found: [String] = pages.flatMap { $0 }
+        #expect(found == expected)
+        #expect(pages.count == expected.count / limit)
+        let last: String = try #require(arns.last)
+        #expect(list("'name':'\(last)'").names == ["b"])
+        #expect(list("'name':'a-b'").names == ["a-b"])
+        #expect(list("'name':'c'").names.isEmpty)
+    }
+
     @Test func policiesSeeTheFilter() {
         let condition = "'Condition':{'ForAllValues:StringNotEquals':{'events:Metadata/team':'billing'}}"
         api.scene.deny("'Action':'events:CreateSubscriber','Resource':'\(api.bus)',\(condition)")
