@@ -7,7 +7,7 @@ import Transport
 /// One request on a connection of its own, for callers that wait for the answer.
 package enum SecureRequest {
     /// The largest answer that is accepted: a map of ten thousand routes has a few megabytes.
-    private static let maximumResponseBytes = 64 << 20
+    static let maximumResponseBytes = 64 << 20
 
     /// Sends a request and waits for the whole answer. Must not be called on an event loop.
     ///

@@ -5,7 +5,7 @@ import NodeSettings
 import SansIO
 import SourcesAPI
 
-/// Calls operations of a JSON service on a node's API listener, signed with an access key. Each call has a connection of its own.
+/// Calls operations of a JSON service on a node's API listener, signed with an access key.
 struct SignedCalls {
     struct Failure: MultilineError, CustomStringConvertible {
         let description: String
@@ -35,6 +35,7 @@ struct SignedCalls {
     private var targetPrefix: String
     private let credentials: RenewingCredentials
     private var signer: ClientSigner
+    private let connection: KeptConnection
     /// How long a call may take, beside the time that it waits for events.
     private static let timeout = Duration.seconds(30)
 
@@ -44,6 +45,7 @@ struct SignedCalls {
         targetPrefix = service.targetPrefix
         self.settings = settings
         credentials = RenewingCredentials(settings)
+        connection = KeptConnection(authority: settings.authority)
         signer = ClientSigner(region: settings.region, service: service.name)
     }
 
@@ -66,7 +68,7 @@ struct SignedCalls {
         var signer: ClientSigner = ClientSigner(region: settings.region, service: "sts")
         do {
             signer.sign(&request, with: try credentials.current.get(), at: .system)
-            let response = try SecureRequest.send(request, authority: settings.authority, timeout: .seconds(10))
+            let response = try connection.send(request, timeout: .seconds(10))
             let text: String = String(decoding: response.body, as: UTF8.self)
             return text.firstMatch(of: #/<Account>([0-9]{12})</Account>/#).map { String($0.1) }
         } catch {
@@ -88,7 +90,7 @@ struct SignedCalls {
         signer.sign(&request, with: try credentials.current.get(), at: .system)
         let response: HTTPResponse
         do {
-            response = try SecureRequest.send(request, authority: settings.authority, timeout: Self.timeout)
+            response = try connection.send(request, timeout: Self.timeout)
         } catch {
             throw Failure(description: "\(settings.endpoint): \(error)")
         }

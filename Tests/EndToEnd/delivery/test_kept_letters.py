@@ -59,6 +59,19 @@ def test_filters_take_whole_names_and_a_tenant_sets_a_retention(node):
     assert "retention  none" in dlq(tenant, "keep", "--retention", "none")
 
 
+def test_a_command_reads_all_pages_on_one_connection(node):
+    def connections():
+        return sum(count for series, count in node.metrics().items() if series.startswith("busbar_connections_total"))
+
+    tenant = Tenant(node, A)
+    mistype(tenant, "one", count=10)
+    before = connections()
+    # At this rate, each page has one letter.
+    assert "10 letters sent" in dlq(tenant, "redrive", KEPT, "--to", queue_arn(A, "orders"), "--rate", "19")
+    # Reading the metrics takes a connection too.
+    assert connections() - before <= 4
+
+
 def test_a_typo_loses_nothing(node):
     tenant = Tenant(node, A)
     events = mistype(tenant, "mended", "removed")
