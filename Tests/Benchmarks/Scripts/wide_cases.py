@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import math
 import statistics
 import sys
 import tempfile
@@ -59,13 +60,15 @@ def measure(options: Options, case: Case, size: int) -> dict[Operation, float]:
     return timer.milliseconds
 
 
-def compare(options: Options, name: str) -> None:
+def compare(options: Options, name: str) -> bool:
+    """Prints the operations that have always worked, and returns whether all have."""
     case = CASES[name]
     tenth = max(case.least, int(case.size * options.part) // 10)
     rounds = [(measure(options, case, tenth), measure(options, case, 10 * tenth)) for _ in range(options.rounds)]
     if not options.is_json:
         print(f"\n{f'{name}: {10 * tenth:,} {case.unit}':56}  a tenth ms    full ms  ratio  reached")
-    for operation in rounds[0][0]:
+    working = [operation for operation in rounds[0][0] if not any(math.isnan(times[operation]) for both in rounds for times in both)]
+    for operation in working:
         small, large = (statistics.median(times[operation] for times in side) for side in zip(*rounds, strict=True))
         # Below a millisecond, everything is noise.
         ratio = statistics.median(full[operation] / max(1, part[operation]) for part, full in rounds)
@@ -76,6 +79,7 @@ def compare(options: Options, name: str) -> None:
             print(json.dumps({**names, **sizes, "time_ratio": round(ratio, 2), "reached": is_reached}), flush=True)
         else:
             print(f"  {operation.name:44}  {operation.interface:8}  {small:10.1f}  {large:9.1f}  {ratio:5.1f}  {'yes' if is_reached else 'no'}", flush=True)
+    return len(working) == len(rounds[0][0])
 
 
 def run(options: Options, names: list[str]) -> None:
@@ -83,7 +87,8 @@ def run(options: Options, names: list[str]) -> None:
     failed: list[str] = []
     for name in names:
         try:
-            compare(options, name)
+            if not compare(options, name):
+                failed.append(name)
         except (OSError, BotoCoreError, ClientError, SystemExit) as failure:
             print(f"{name} failed: {str(failure)[:2_000]}", file=sys.stderr, flush=True)
             failed.append(name)

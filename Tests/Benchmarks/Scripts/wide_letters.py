@@ -18,8 +18,8 @@ def letters(tenant: Tenant, size: int, timer: Timer) -> None:
     """Each of four rules has a quarter of the letters, so that the command and the console can both redrive and purge some."""
     url, quarter = tenant.queue("dead"), size // 100 * 25
     for rule in range(4):
-        tenant.rule(f"rule-{rule}", "bench", [f"target-{rule}-{number}" for number in range(5)], dead="dead")
-    tenant.repeat(quarter // 25, "events:PutEvents", Entries=[ENTRY] * 5)
+        tenant.rule(f"rule-{rule}", "bench", [f"target-{rule}-{number}" for number in range(25)], dead="dead")
+    tenant.repeat(quarter // 25, "events:PutEvents", Entries=[ENTRY])
     tenant.await_messages("dead", 4 * quarter)
     sqs = tenant.sdk("sqs")
 
@@ -34,7 +34,7 @@ def letters(tenant: Tenant, size: int, timer: Timer) -> None:
     timer.read("show ten", "console", lambda: len(tenant.call("PeekDeadLetters", queue="dead", limit=10)["letters"]), 10)
     timer.read("search for an event", "console", lambda: tenant.count("PeekDeadLetters", "letters", queue="dead", eventIds=[ABSENT_EVENT]), 0)
     timer.change("export a quarter", "command", lambda: tenant.command("dlq", "export", "dead", "letters.jsonl", "--rule", "rule-0"))
-    tenant.each(10, lambda number: tenant.queue(f"target-{number // 5}-{number % 5}"))
+    tenant.each(50, lambda number: tenant.queue(f"target-{number // 25}-{number % 25}"))
     timer.change("redrive a quarter", "command", lambda: tenant.command("dlq", "redrive", "dead", "--rule", "rule-0"))
     timer.change("redrive a quarter", "console", lambda: remove("RedriveDeadLetters", rule="rule-1"), quarter)
     tenant.await_messages("target", 2 * quarter)

@@ -114,7 +114,19 @@ class Tenant:
         return sum(queue["messages"] for page in self.pages("ListQueueSizes", prefix=prefix) for queue in page["queues"])
 
     def _repeat(self, count: int, request: Request) -> None:
-        self.each(count, lambda _: self._send(request))
+        self.each(count, lambda _: self._send_patiently(request))
+
+    def _send_patiently(self, request: Request) -> None:
+        """Waits while the node throttles."""
+        deadline = time.monotonic() + 60
+        while True:
+            try:
+                self._send(request)
+                return
+            except OSError as refusal:
+                if "Throttl" not in str(refusal) or time.monotonic() > deadline:
+                    raise
+            time.sleep(0.05)
 
     def _sign(self, operation: str, fields: Fields) -> Request:
         service, _, name = operation.rpartition(":")

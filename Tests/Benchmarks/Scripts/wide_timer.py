@@ -1,9 +1,13 @@
 """Times the operations of a wide case of the benchmark `scale`, and checks that each has done its whole job."""
 
+import math
 import statistics
+import sys
 import time
 from collections.abc import Callable
 from typing import NamedTuple
+
+from botocore.exceptions import ClientError
 
 
 class Operation(NamedTuple):
@@ -20,9 +24,14 @@ class Timer:
         self.milliseconds: dict[Operation, float] = {}
 
     def read(self, name: str, interface: str, action: Callable[[], object], expect: object = None) -> None:
-        runs = [self._time(name, interface, action, expect)]
-        if runs[0] < self.SHORT_MILLISECONDS:
-            runs += [self._time(name, interface, action, expect) for _ in range(2)]
+        """Nothing depends on a read, so the case goes on after its failure, and the time is NaN."""
+        try:
+            runs = [self._time(name, interface, action, expect)]
+            if runs[0] < self.SHORT_MILLISECONDS:
+                runs += [self._time(name, interface, action, expect) for _ in range(2)]
+        except (OSError, ClientError) as failure:
+            print(f"{name} ({interface}) failed: {failure}", file=sys.stderr, flush=True)
+            runs = [math.nan]
         self.milliseconds[Operation(name, interface)] = statistics.median(runs)
 
     def change(self, name: str, interface: str, action: Callable[[], object], expect: object = None) -> None:
@@ -34,5 +43,5 @@ class Timer:
         result = action()
         took = (time.monotonic() - start) * 1000
         if expect is not None and result != expect:
-            raise OSError(f"{name} ({interface}) gave {str(result)[:300]}, and not {expect}")
+            raise OSError(f"the result of `{name}` is {str(result)[:300]}, and not {expect}")
         return took
