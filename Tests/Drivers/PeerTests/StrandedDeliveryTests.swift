@@ -45,6 +45,24 @@ import Testing
         #expect(Set(scene.numbers(b, on: 1)).count == 50 && router.keptLetterTotal == 0)
     }
 
+    @Test(arguments: ["out", "other"]) func aPlanChecksOnlyTheTargetsOfChosenLetters(rule: String) throws {
+        mistype()
+        correct()
+        #expect(review() == 0 && router.keptLetterTotal == 50)
+        let queue = try #require(router.queues.keptQueues(of: a).first).key
+        var request = LetterRequest(.plan, of: queue)
+        request.choice.rules = [rule]
+        var checks = 0
+        let refusal: (LetterRoute) -> String? = { _ in
+            checks += 1
+            return nil
+        }
+        router.deadLetters.page(request, refusal: refusal, completion: { _ in })
+        scene.run(.seconds(10))
+        let isChecked: Bool = checks > 0
+        #expect(isChecked == (rule == "out"))
+    }
+
     @Test func eventsWaitUntilNoRuleSendsThereAnyMore() {
         mistype()
         scene.putRule("renamed", on: scene.bus(a), of: 0, to: scene.bus(c).arn)

@@ -59,7 +59,8 @@ final class PageRun {
         guard request.action == .plan || request.action == .redrive, detour == nil else {
             return take(letters[...], completion: completion)
         }
-        redrive.prepare(letters.compactMap { $0.1 }) { [self] in take(letters[...], completion: completion) }
+        let chosen: [StoredLetter] = letters.compactMap { $0.1 }.filter { request.choice.includes($0) }
+        redrive.prepare(chosen) { [self] in take(letters[...], completion: completion) }
     }
 
     private func isOwn(_ letter: StoredLetter) -> Bool {
