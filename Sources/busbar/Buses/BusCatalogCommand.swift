@@ -88,7 +88,7 @@ struct BusSchemaCommand: ParsableCommand {
             try $0["schema"]?.string.flatMap { try JSONValue(parsing: $0).object }
         }
         guard let first = schemas.first else {
-            throw SubscriptionFailure("The catalog has no such events with JSON.", "See `busbar bus catalog \(bus)`.")
+            throw AdvisedFailure("The catalog has no such events with JSON.", "See `busbar bus catalog \(bus)`.")
         }
         if found["isPartial"] == true || types.contains(where: { $0["isPartial"] == true }) {
             calls.warn("the events exceed the limits of the catalog, so the schema lacks some types or fields.")
@@ -139,12 +139,12 @@ extension SubscriptionCalls {
         }
         .compactMap { $0["bus"]?.string }
         guard arns.count <= 1 else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "Several buses are named \(text). Give the ARN of one: \(arns.joined(separator: ", "))"
             )
         }
         guard let arn = arns.first else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "You have no bus \(text), and may subscribe to none.",
                 "See `busbar bus catalog`."
             )

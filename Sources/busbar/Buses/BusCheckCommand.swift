@@ -40,7 +40,7 @@ struct BusCheckCommand: ParsableCommand {
 
     func run() throws {
         let events: [JSONValue] = try files.flatMap(values).map { .string(try event($0).text) }
-        guard !events.isEmpty else { throw SubscriptionFailure("The files have no events.") }
+        guard !events.isEmpty else { throw AdvisedFailure("The files have no events.") }
         let calls: SubscriptionCalls = try options.account()
         var input: JSONObject = [
             "bus": .string(try NamedBus(bus, calls).granting.identifier), "events": .array(events),
@@ -60,12 +60,12 @@ struct BusCheckCommand: ParsableCommand {
     private func values(in file: String) throws -> [JSONValue] {
         let bytes: [UInt8]
         do { bytes = try InputFile.bytes(at: file, limit: .document) } catch {
-            throw SubscriptionFailure("\(file) cannot be read: \(error.description)")
+            throw AdvisedFailure("\(file) cannot be read: \(error.description)")
         }
         let lines: [ArraySlice<UInt8>] = bytes.split(separator: UInt8(ascii: "\n")).filter { $0.contains { $0 > 0x20 } }
         do { return elements(of: try JSONValue(parsing: bytes)) } catch let whole {
             do { return try lines.flatMap { elements(of: try JSONValue(parsing: Array($0))) } } catch {
-                throw SubscriptionFailure("\(file) is not JSON, nor JSON on each line: \(whole)")
+                throw AdvisedFailure("\(file) is not JSON, nor JSON on each line: \(whole)")
             }
         }
     }
@@ -87,7 +87,7 @@ struct BusCheckCommand: ParsableCommand {
         do {
             event["detail"] = try entry["Detail"].map { try $0.string.map { try JSONValue(parsing: $0) } ?? $0 }
         } catch {
-            throw SubscriptionFailure("The Detail of an entry is not JSON: \(error)")
+            throw AdvisedFailure("The Detail of an entry is not JSON: \(error)")
         }
         return .object(event)
     }

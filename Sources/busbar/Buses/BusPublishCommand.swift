@@ -83,18 +83,18 @@ struct BusPublishCommand: ParsableCommand {
         }
         if let failure {
             guard !results.isEmpty else { throw failure }
-            throw SubscriptionFailure("The call from event \(results.count + 1) on has failed: \(failure)")
+            throw AdvisedFailure("The call from event \(results.count + 1) on has failed: \(failure)")
         }
         let refused: Int = results.count { $0["ErrorCode"] != nil }
         guard refused == 0 else {
-            throw SubscriptionFailure("The bus has refused \(refused) of \(ShortText.count(results.count, "event")).")
+            throw AdvisedFailure("The bus has refused \(refused) of \(ShortText.count(results.count, "event")).")
         }
     }
 
     private func payloads() throws -> [[UInt8]] {
         if let file {
             do { return [Array(try Data(contentsOf: URL(fileURLWithPath: file)))] } catch {
-                throw SubscriptionFailure("\(file) cannot be read: \(error.localizedDescription)")
+                throw AdvisedFailure("\(file) cannot be read: \(error.localizedDescription)")
             }
         }
         guard data == ["-"] else { return data.map { Array($0.utf8) } }

@@ -82,7 +82,7 @@ struct DestinationCommand: ParsableCommand {
             guard !input.members.isEmpty else { throw ValidationError("Give a setting to change.") }
             input["Name"] = .string(name)
             let destination = try client.callDestination("UpdateDestination", input) { _ in
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "\(name) is a webhook (API destination), and this command changes only MQTT destinations.",
                     "See `busbar destination settings \(name)`, or use `aws events update-api-destination`."
                 )
@@ -177,7 +177,7 @@ struct DestinationCommand: ParsableCommand {
             var response = try client.callDestination("DeleteDestination", ["Name": .string(name)]) { webhook in
                 let isMade: Bool = webhook["Description"]?.string?.hasPrefix("Created by busbar subscription") == true
                 let subscription: Substring = name.drop { $0 != "-" }.dropFirst()
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "\(name) is a webhook (API destination), and this command deletes only MQTT destinations.",
                     isMade ? "It belongs to a subscription. To delete both, run:" : "To delete it, run:",
                     isMade

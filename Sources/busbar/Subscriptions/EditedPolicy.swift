@@ -18,12 +18,12 @@ struct EditedPolicy {
         document = ["Version": Self.version]
     }
 
-    init(parsing text: String?) throws(SubscriptionFailure) {
+    init(parsing text: String?) throws(AdvisedFailure) {
         original = text ?? ""
         guard
             let parsed: JSONObject = original.isEmpty
                 ? EditedPolicy([]).document : .init(untrusted: Array(original.utf8))
-        else { throw SubscriptionFailure("The present policy is not a JSON object. Replace it first.") }
+        else { throw AdvisedFailure("The present policy is not a JSON object. Replace it first.") }
         document = parsed
         statements = parsed["Statement"]?.elements ?? []
     }
@@ -38,10 +38,10 @@ struct EditedPolicy {
     func contains(_ statement: JSONValue) -> Bool { statements.contains { $0.isEquivalent(to: statement) } }
 
     /// Lets statements have policy variables, unless that would give another meaning to a present one.
-    mutating func enableVariables() throws(SubscriptionFailure) {
+    mutating func enableVariables() throws(AdvisedFailure) {
         guard document["Version"] != Self.version else { return }
         guard !JSONValue.array(statements).text.contains("${") else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "The policy needs the Version 2012-10-17, which would turn the text ${…} in its statements into variables.",
                 "Check these statements, set the Version with `aws events put-permission`, and repeat the command."
             )

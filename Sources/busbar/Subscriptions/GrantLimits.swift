@@ -177,7 +177,7 @@ struct GrantLimits {
 
     /// Replaces one part of a grantee's limits. Returns whether the policy has changed.
     func set(_ limit: GrantLimit?, as part: GrantLimit.Part, of id: String, in policy: inout EditedPolicy)
-        throws(SubscriptionFailure) -> Bool
+        throws(AdvisedFailure) -> Bool
     {
         guard limits(of: id, in: policy).filter({ $0.part == part }) != [limit].compactMap(\.self) else { return false }
         var (statements, missing): ([JSONValue], GrantLimit?) = ([], limit)
@@ -190,7 +190,7 @@ struct GrantLimits {
                 continue
             }
             guard present.isEquivalent(to: statement(sid, own, for: listed)) else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "The statement \(sid) in the policy has been edited, so this command does not change it.",
                     "Edit it with PutResourcePolicy or in the console, or give it another Sid and repeat the command."
                 )

@@ -50,7 +50,7 @@ extension BusAddress: GrantingBus {
 
     func readPolicy(_ calls: SubscriptionCalls) throws -> EditedPolicy {
         guard let found: JSONObject = try calls.read(.events, "DescribeEventBus", ["Name": .string(name)]) else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "Account \(account) has no bus \(name) in \(region).",
                 "Create it with `busbar bus create \(name)` or `aws events create-event-bus --name \(name)`, or check --profile and --region."
             )

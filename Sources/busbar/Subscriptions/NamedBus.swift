@@ -32,12 +32,12 @@ enum NamedBus {
         do throws(CallFailure) { found = try Self.retainedBus(named: text, calls) } catch {
             guard error.isUnavailable else { throw error }
             guard !prefersRetained, try Self.exists(classic, calls) != false || error.kind != .denied else {
-                throw SubscriptionFailure(error.message, "So a retained bus cannot be found by its name. Give its ARN.")
+                throw AdvisedFailure(error.message, "So a retained bus cannot be found by its name. Give its ARN.")
             }
             found = nil
         }
         if let found, !prefersRetained, try Self.exists(classic, calls) == true {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "You have a classic and a retained bus \(text). Give the ARN of one:",
                 "  \(classic.arn)",
                 "  \(found)"
@@ -94,12 +94,12 @@ enum NamedBus {
                 "See `busbar bus list`. The bus of another account needs its ARN until you subscribe to it.",
             ]
             let advice: [String] = ResourceSearch(calls.caller).advice(on: bus.name, expecting: [.retainedBus])
-            throw SubscriptionFailure(lines: lines + advice)
+            throw AdvisedFailure(lines: lines + advice)
         }
     }
 
-    static func needsRetained(_ use: String, _ bus: BusAddress) -> SubscriptionFailure {
-        SubscriptionFailure(
+    static func needsRetained(_ use: String, _ bus: BusAddress) -> AdvisedFailure {
+        AdvisedFailure(
             "\(use) needs a retained bus, and \(bus.name) is a classic bus, which keeps no events.",
             "Its owner can create a retained one with `busbar bus create`."
         )

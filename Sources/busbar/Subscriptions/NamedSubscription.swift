@@ -38,7 +38,7 @@ enum NamedSubscription {
         case .retained(let retained):
             let found: FoundSubscriber? = try parts.find()
             if let found, found.bus != retained.description {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "The subscriber \(parts.name) reads another bus, \(found.bus). Nothing was changed."
                 )
             }
@@ -65,7 +65,7 @@ enum NamedSubscription {
         guard let found else {
             return .classic(try SubscriptionParts(parts.name, on: classic, home: parts.home, calls: calls))
         }
-        throw SubscriptionFailure(
+        throw AdvisedFailure(
             "You have two subscriptions \(parts.name). Choose one with:",
             "  --bus \(classic.arn)",
             "  --bus \(found.bus)"
@@ -90,7 +90,7 @@ enum NamedSubscription {
 extension SubscriptionParts {
     init(_ name: String, on bus: BusAddress, home: SubscriptionCalls, calls: NamedSubscription.Calls) throws {
         guard bus.account != home.account else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "\(bus.name) is no retained bus, and stands for a classic bus in your own account, \(home.account).",
                 "Give the ARN of the owner's bus, check --profile, or add a rule with `aws events put-rule`."
             )

@@ -13,7 +13,7 @@ struct SubscriberControl {
     private var absence: String { "Account \(home.account) has no subscription \(parts.name) in \(home.region)." }
     private var result: JSONObject { arn.map { ["subscriber": .string($0.description)] } ?? [:] }
 
-    private func existing() throws(SubscriptionFailure) -> JSONValue {
+    private func existing() throws(AdvisedFailure) -> JSONValue {
         guard let arn else { throw home.missing(subscription: parts.name) }
         return .string(arn.description)
     }

@@ -108,8 +108,8 @@ struct SubscriberGrant {
         sid.map { "The statement \($0)" } ?? "A statement without a Sid"
     }
 
-    private var editedByHand: SubscriptionFailure {
-        SubscriptionFailure(
+    private var editedByHand: AdvisedFailure {
+        AdvisedFailure(
             "The statement \(sid) in the policy of \(bus.name) has been edited, so this command does not change it.",
             "Edit it with \(bus.policyCall) or in the console, or give it another Sid and repeat the command."
         )
@@ -151,7 +151,7 @@ struct SubscriberGrant {
     private func write(_ policy: EditedPolicy) throws {
         do { try bus.write(policy, calls) } catch {
             guard error.code == "PolicyLengthExceededException" else { throw error }
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "The policy of \(bus.name) would exceed its size limit, with \(policy.text.utf16.count) characters. Nothing was changed.",
                 "Allow an organization with --organization instead of its accounts, or remove other statements."
             )

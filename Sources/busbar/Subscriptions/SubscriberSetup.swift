@@ -53,18 +53,18 @@ struct SubscriberSetup {
         )
     }
 
-    private func explained(_ failure: CallFailure) -> SubscriptionFailure {
+    private func explained(_ failure: CallFailure) -> AdvisedFailure {
         let (bus, removal): (RetainedBusARN, String) = (
             source.bus, "  busbar subscription delete \(parts.name) --bus \(source.bus)"
         )
         guard failure.isDeniedByResource, bus.account != home.account else {
-            return SubscriptionFailure(
+            return AdvisedFailure(
                 failure.description,
                 "Fix the cause and repeat the command, or remove the subscription with:",
                 removal
             )
         }
-        return SubscriptionFailure(
+        return AdvisedFailure(
             failure.message,
             "Check the ARN of the bus. If it is right, ask its owner, account \(bus.account), to run:",
             "  busbar subscription allow \(bus) --account \(home.account)",
@@ -74,11 +74,11 @@ struct SubscriberSetup {
     }
 
     /// A subscriber keeps its bus, its target and its type.
-    private func checkChange(of present: JSONObject, _ local: LocalResources) throws(SubscriptionFailure) {
+    private func checkChange(of present: JSONObject, _ local: LocalResources) throws(AdvisedFailure) {
         let target: String = present["InvokeConfiguration"]?.object?["TargetArn"]?.string ?? ""
         let again: String = "Choose another name, or delete it and create it again with --from. Nothing was changed."
         guard parts.isOwn(present) else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "Account \(home.account) has a subscriber \(parts.name) that this command has not created.",
                 "Choose another name. Nothing was changed."
             )
@@ -95,7 +95,7 @@ struct SubscriberSetup {
         } else {
             return
         }
-        throw SubscriptionFailure("The subscription \(parts.name) \(obstacle).", again)
+        throw AdvisedFailure("The subscription \(parts.name) \(obstacle).", again)
     }
 
     /// Returns the ARN of the subscriber; nil in the dry run of a new one.

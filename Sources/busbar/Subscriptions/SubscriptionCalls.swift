@@ -21,7 +21,7 @@ extension ClientOptions {
     func account(in otherRegion: String? = nil, isDryRun: Bool = false) throws -> SubscriptionCalls {
         let site: ResourceSite = try site(region: otherRegion)
         guard let account = AccountID(site.account) else {
-            throw SubscriptionFailure("The response to GetCallerIdentity names no valid account.")
+            throw AdvisedFailure("The response to GetCallerIdentity names no valid account.")
         }
         return SubscriptionCalls(
             caller: site.caller,
@@ -31,17 +31,6 @@ extension ClientOptions {
             isJSON: json
         )
     }
-}
-
-/// A cause, followed by its remedies.
-struct SubscriptionFailure: MultilineError, CustomStringConvertible {
-    let lines: [String]
-
-    init(_ lines: String...) { self.lines = lines }
-
-    init(lines: [String]) { self.lines = lines }
-
-    var description: String { lines.joined(separator: " ") }
 }
 
 /// Prints one JSON object, of which a first member can appear long before the others.
@@ -136,12 +125,12 @@ struct SubscriptionCalls {
     }
 
     /// The error about a subscription that the account does not have.
-    func missing(subscription name: String, to bus: String? = nil) -> SubscriptionFailure {
+    func missing(subscription name: String, to bus: String? = nil) -> AdvisedFailure {
         let advice: [String] = ResourceSearch(caller).advice(on: name, expecting: [.subscription])
         let general: String = "See `busbar subscription list`, or check --profile and --region."
         let absence: String =
             "Account \(account) has no subscription \(name)\(bus.map { " to \($0)" } ?? "") in \(region)."
-        return SubscriptionFailure(lines: [absence] + (advice.isEmpty ? [general] : advice))
+        return AdvisedFailure(lines: [absence] + (advice.isEmpty ? [general] : advice))
     }
 
     func warn(_ text: String) { CommandOutput.note("warning: \(text)") }

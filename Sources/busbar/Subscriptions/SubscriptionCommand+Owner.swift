@@ -36,12 +36,12 @@ extension SubscriptionCommand {
             let calls: SubscriptionCalls = try options.calls(in: ARN(bus)?.region)
             let address: NamedBus = try NamedBus(bus, calls)
             guard address.account == calls.account else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "Only account \(address.account) can change the policy of this bus, and you are \(calls.account). Check --profile."
                 )
             }
             guard !account.contains(calls.account.description) else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "\(calls.account) is your own account. Give that of the subscriber, or check --profile."
                 )
             }
@@ -72,7 +72,7 @@ extension SubscriptionCommand {
             let changes: [GrantLimit.Part: GrantLimit?] = try limits.changes()
             let grants: [SubscriberGrant] = try grantee.grants(options)
             guard let first = grants.first, !limits.isGiven || first.bus is RetainedBusARN else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "--pattern, --hide and --show need a retained bus. A subscriber of a classic bus can get every event whole.",
                     "Nothing was changed. To share a part, send the events to a retained bus with a rule, and allow that bus."
                 )
@@ -152,13 +152,13 @@ extension SubscriptionCommand {
                 }
                 .filter { $0.name == subscriber || $0.description == subscriber }
             guard let first = found.first else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "The bus \(address.name) has no subscriber \(subscriber) that is not revoked."
                 )
             }
             guard found.count == 1 else {
                 let choice: String = found.map(\.description).joined(separator: ", ")
-                throw SubscriptionFailure("Several subscribers have this name. Give one of these ARNs: \(choice)")
+                throw AdvisedFailure("Several subscribers have this name. Give one of these ARNs: \(choice)")
             }
             return first
         }

@@ -37,7 +37,7 @@ struct SubscriptionCommand: ParsableCommand {
             let calls: SubscriptionCalls = try options.account(in: ARN(bus)?.region)
             let address: NamedBus = try NamedBus(bus, calls)
             guard address.account == calls.account else {
-                throw SubscriptionFailure(
+                throw AdvisedFailure(
                     "Only account \(address.account) sees the subscribers of this bus, and you are \(calls.account). Check --profile."
                 )
             }

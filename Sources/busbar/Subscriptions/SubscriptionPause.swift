@@ -59,7 +59,7 @@ struct SubscriptionPause {
     private func checkRule() throws {
         let rule: JSONObject? = try parts.home.read(.events, "DescribeRule", parts.innerRule.named)
         guard parts.isOwn(rule) else {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "Account \(parts.home.account) has no subscription \(parts.name) to this bus in \(parts.home.region).",
                 "Check the name and --region. If `create` has not made it, tag the rules of your own bus with "
                     + "\(RulePause.tag)=true."

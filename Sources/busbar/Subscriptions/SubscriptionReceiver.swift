@@ -26,7 +26,7 @@ enum SubscriptionReceiver {
             else {
                 return
             }
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 "Account \(parts.home.account) has no function \(name) in \(parts.home.region).",
                 "Create it with `aws lambda create-function`, and repeat the command."
             )
@@ -80,7 +80,7 @@ enum SubscriptionReceiver {
         if let arn = try calls.read(.events, "DescribeConnection", ["Name": .string(name)])?["ConnectionArn"] {
             return arn
         }
-        throw SubscriptionFailure(
+        throw AdvisedFailure(
             "Account \(calls.account) has no connection \(name) in \(calls.region).",
             "Create it with `aws events create-connection`, or leave out --connection to get signed requests."
         )

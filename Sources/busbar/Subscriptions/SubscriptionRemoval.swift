@@ -41,14 +41,14 @@ struct SubscriptionRemoval {
             }
         } catch {
             if error.isDeniedByResource { return .denied }
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 error.description,
                 "Repeat the command when the cause is fixed. To stop the events without the owner, run:",
                 "  busbar subscription cancel \(parts.outerRule.arn)"
             )
         }
         let foreign: String = "The rule \(parts.outerRule.arn) stays, because this command has not created it."
-        guard hasLocalParts else { throw SubscriptionFailure(foreign, "Check the name and --region.") }
+        guard hasLocalParts else { throw AdvisedFailure(foreign, "Check the name and --region.") }
         home.warn(foreign)
         return .missing
     }

@@ -176,7 +176,7 @@ extension SubscriptionCalls {
     private func only(of found: [SubscriptionReport], named name: String) throws -> SubscriptionReport {
         guard found.count == 1 else {
             let choices: [String] = found.map { "  --bus \($0.bus)" }
-            throw SubscriptionFailure(lines: ["You have several subscriptions \(name). Choose one with:"] + choices)
+            throw AdvisedFailure(lines: ["You have several subscriptions \(name). Choose one with:"] + choices)
         }
         return found[0]
     }

@@ -41,7 +41,7 @@ extension SubscriptionResources {
         )
     }
 
-    func checkOwnership(of local: LocalResources, for receiver: SubscriptionReceiver) throws(SubscriptionFailure) {
+    func checkOwnership(of local: LocalResources, for receiver: SubscriptionReceiver) throws(AdvisedFailure) {
         try requireOwn(local.inbox, "a bus")
         try requireOwn(local.rule?.fields, "a rule")
         try requireOwn(local.role, "a role")
@@ -50,9 +50,9 @@ extension SubscriptionResources {
         if connection == nil { try requireOwn(local.connection, "a connection") }
     }
 
-    private func requireOwn(_ resource: JSONObject?, _ noun: String) throws(SubscriptionFailure) {
+    private func requireOwn(_ resource: JSONObject?, _ noun: String) throws(AdvisedFailure) {
         guard resource != nil, !isOwn(resource) else { return }
-        throw SubscriptionFailure(
+        throw AdvisedFailure(
             "Account \(home.account) has \(noun) \(localName) whose description is not \(mark.text).",
             "Choose another name for the subscription. Nothing was changed."
         )

@@ -27,7 +27,7 @@ struct SubscriptionSetup {
         if local.role == nil { try role.warnIfFirst() }
         let receiverARN: JSONValue?
         do { receiverARN = try apply(outer, local) } catch let failure as CallFailure {
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 failure.description,
                 "Fix the cause and repeat the command, or remove the subscription with:",
                 "  busbar subscription delete \(parts.name) --bus \(parts.bus.arn)"
@@ -76,7 +76,7 @@ struct SubscriptionSetup {
     private func onOwnersBus<Result>(_ calls: () throws -> Result) throws -> Result {
         do { return try calls() } catch let failure as CallFailure where failure.isDeniedByResource {
             let bus: BusAddress = parts.bus
-            throw SubscriptionFailure(
+            throw AdvisedFailure(
                 failure.message,
                 "Check the ARN of the bus. If it is right, ask its owner, account \(bus.account), to run:",
                 "  busbar subscription allow \(bus.name) --account \(home.account) --region \(bus.region)"
@@ -85,7 +85,7 @@ struct SubscriptionSetup {
     }
 
     private func readOuterRule() throws -> SubscriptionRule.State? {
-        let taken: SubscriptionFailure = SubscriptionFailure(
+        let taken: AdvisedFailure = AdvisedFailure(
             "The bus has a rule \(parts.name) that belongs to another account or was not created by this command.",
             "Choose another name, or check --region. Nothing was changed."
         )

@@ -28,7 +28,7 @@ struct RetainedBusTail: TailSource {
         do { firstPage = try calls.call("TailRetainedBus", input) } catch let failure as SignedCalls.Failure
             where failure.isMissing && input["from"] != nil
         {
-            throw SubscriptionFailure(failure.description, "--from needs a retained bus: see `busbar bus list`.")
+            throw AdvisedFailure(failure.description, "--from needs a retained bus: see `busbar bus list`.")
         }
         // A bus that is deleted and created again has other positions.
         input["bus"] = firstPage?["bus"]

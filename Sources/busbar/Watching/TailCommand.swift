@@ -105,7 +105,7 @@ struct TailCommand: SharedCommand {
             do { return try begun(AdminTail(client: try node.client(), command: self)) } catch let failure
                 as AdminClient.Failure where failure.status == 404
             {
-                throw SubscriptionFailure(failure.description, "For a retained bus, add --profile or --endpoint.")
+                throw AdvisedFailure(failure.description, "For a retained bus, add --profile or --endpoint.")
             }
         }
         let retained: RetainedBusTail = RetainedBusTail(calls, bus: bus ?? "default", pattern: pattern, from: from)

@@ -68,9 +68,9 @@ extension LocalStory {
         guard EventStory.isID(story.id), story.arrivals.allSatisfy({ $0.subscriber != nil }) else {
             return completion(self)
         }
-        let known: Set<String> = Set(story.arrivals.map(\.bus))
+        let known: Set<TextKey> = Set(story.arrivals.map { TextKey($0.bus) })
         let find = router.context.subscribers.findPending
-        find(story.id, account, { !known.contains($0.description) && isVisible($0.description) }) { pending in
+        find(story.id, account, { !known.contains(TextKey($0.description)) && isVisible($0.description) }) { pending in
             var next: LocalStory = self
             for reader in pending.readers.sorted(by: { $0.subscriber.description < $1.subscriber.description }) {
                 var part = EventStory.TargetPart(deliveries: [], id: "", arn: reader.target)
