@@ -41,12 +41,18 @@ package struct RetainedDocument {
 
     /// Finds the parts of a document; nil if it does not have this form. The data is not validated.
     package init?(_ bytes: ArraySlice<UInt8>) {
-        guard let system = Self.object(behind: Self.opening, in: bytes),
-            let metadata = Self.object(behind: Self.metadataOpening, in: bytes[system.endIndex...]),
-            bytes[metadata.endIndex...].starts(with: Self.dataOpening), bytes.last == UInt8(ascii: "}")
-        else { return nil }
-        (self.bytes, systemMetadata, self.metadata) = (bytes, system, metadata)
-        data = bytes[metadata.endIndex...].dropFirst(Self.dataOpening.count).dropLast()
+        let ends: (system: Int, metadata: Int)? = bytes.withUnsafeBytes { text in
+            guard text.has(Self.opening, at: 0), text.last == UInt8(ascii: "}"),
+                let system = text.endOfObject(from: Self.opening.count, before: Self.metadataOpening),
+                let metadata = text.endOfObject(from: system + Self.metadataOpening.count, before: Self.dataOpening)
+            else { return nil }
+            return (bytes.startIndex + system, bytes.startIndex + metadata)
+        }
+        guard let ends else { return nil }
+        self.bytes = bytes
+        systemMetadata = bytes[(bytes.startIndex + Self.opening.count)..<ends.system]
+        metadata = bytes[(ends.system + Self.metadataOpening.count)..<ends.metadata]
+        data = bytes[(ends.metadata + Self.dataOpening.count)..<(bytes.endIndex - 1)]
     }
 
     /// The document in the bytes of a ``StoredEvent``.
@@ -66,13 +72,18 @@ package struct RetainedDocument {
     /// A member of `SystemMetadata`.
     package subscript(field: Field) -> String? {
         let opening: [UInt8] = field.opening
-        var rest: ArraySlice<UInt8> = systemMetadata
-        // Passes over one string after the other, so that no value is taken for a name.
-        while !rest.starts(with: opening) {
-            guard let skipped = Self.string(in: rest) else { return nil }
-            rest = rest[skipped.endIndex...]
+        let found: Range<Int>? = systemMetadata.withUnsafeBytes { text in
+            var offset: Int = 0
+            // Passes over one string after the other, so that no value is taken for a name.
+            while !text.has(opening, at: offset) {
+                guard let skipped = text.string(from: offset) else { return nil }
+                offset = skipped.upperBound
+            }
+            return text.string(from: offset + opening.count)
         }
-        guard let literal = Self.string(in: rest.dropFirst(opening.count)) else { return nil }
+        guard let found else { return nil }
+        let start: Int = systemMetadata.startIndex
+        let literal: ArraySlice<UInt8> = systemMetadata[(start + found.lowerBound)..<(start + found.upperBound)]
         guard literal.contains(UInt8(ascii: "\\")) else {
             return String(decoding: literal.dropFirst().dropLast(), as: UTF8.self)
         }
@@ -87,34 +98,46 @@ package struct RetainedDocument {
         let type: String = contentType.prefix { $0 != ";" && $0 != " " }.lowercased()
         return type == "application/json" || type.hasSuffix("+json")
     }
+}
 
-    /// The object of strings that follows an opening.
-    private static func object(behind opening: [UInt8], in bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        guard bytes.starts(with: opening) else { return nil }
-        let start: Int = bytes.startIndex + opening.count
-        let length: Int? = bytes[start...].withUnsafeBufferPointer { text in
-            var (index, isQuoted): (Int, Bool) = (0, false)
-            while index < text.count {
-                switch text[index] {
-                case UInt8(ascii: "\""): isQuoted.toggle()
-                case UInt8(ascii: "\\"): index += 1
-                case UInt8(ascii: "}") where !isQuoted: return index + 1
-                default: break
-                }
-                index += 1
-            }
-            return nil
-        }
-        return length.map { bytes[start..<start + $0] }
+extension UnsafeRawBufferPointer {
+    fileprivate func has(_ word: [UInt8], at offset: Int) -> Bool {
+        guard offset + word.count <= count else { return false }
+        for index in word.indices where self[offset + index] != word[index] { return false }
+        return true
     }
 
-    /// The first string, with its quotes.
-    private static func string(in bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        guard let start = bytes.firstIndex(of: UInt8(ascii: "\"")) else { return nil }
+    /// The offset behind an object of strings, given the comma and the name that follow it. No string can contain the brace and that
+    /// name, because its quotes would be escaped.
+    fileprivate func endOfObject(from start: Int, before next: [UInt8]) -> Int? {
+        var offset: Int = start
+        while let brace = firstOffset(of: UInt8(ascii: "}"), from: offset) {
+            offset = brace + 1
+            if has(next, at: offset) { return offset }
+        }
+        return nil
+    }
+
+    /// It compares eight bytes at a time, because each copy of an event is searched.
+    private func firstOffset(of byte: UInt8, from start: Int) -> Int? {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var offset: Int = start
+        while offset + 8 <= count {
+            let difference: UInt64 = loadUnaligned(fromByteOffset: offset, as: UInt64.self) ^ (ones &* UInt64(byte))
+            if (difference &- ones) & ~difference & (ones << 7) != 0 { break }
+            offset += 8
+        }
+        while offset < count, self[offset] != byte { offset += 1 }
+        return offset < count ? offset : nil
+    }
+
+    /// The next string, with its quotes.
+    fileprivate func string(from offset: Int) -> Range<Int>? {
+        guard let start = firstOffset(of: UInt8(ascii: "\""), from: offset) else { return nil }
         var index: Int = start + 1
-        while index < bytes.endIndex {
-            if bytes[index] == UInt8(ascii: "\"") { return bytes[start...index] }
-            index += bytes[index] == UInt8(ascii: "\\") ? 2 : 1
+        while index < count {
+            if self[index] == UInt8(ascii: "\"") { return start..<index + 1 }
+            index += self[index] == UInt8(ascii: "\\") ? 2 : 1
         }
         return nil
     }
