@@ -31,6 +31,7 @@ package final class BusLog {
     private(set) var row: LogRow
     let archive: LogArchive
     let host: LogHost
+    private let ahead: ReadAhead
     /// The sequences below this one may have been used, although the store cannot read their events.
     private var unreadableEnd: UInt64 = 0
     /// The newest events, up to the head.
@@ -47,6 +48,7 @@ package final class BusLog {
         (bus, first, next, windowStart) = (row.bus, row.first, row.floor, row.windowStart)
         (self.row, self.host) = (row, host)
         archive = LogArchive(row, host.context)
+        ahead = ReadAhead(archive, clock: host.context.clock)
         newestMemory = host.context.ledger[row.bus.account].memory.charge(0, for: .parsed)
     }
 
@@ -75,11 +77,12 @@ package final class BusLog {
     }
 
     /// Reads consecutive events, at least one unless the page reaches the head. A page from the store ends with the block that
-    /// reaches `bytes`. The memory and the turn are those of `reader`.
+    /// reaches `bytes`. The memory and the turn are those of `reader`. `willGoOn` says that it asks for the next page soon.
     package func read(
         from sequence: UInt64,
         bytes: Int,
         for reader: AccountID,
+        willGoOn: Bool = false,
         completion: @escaping StoreCompletion<LogPage>
     ) {
         let (start, end): (UInt64, UInt64) = (max(sequence, first), next)
@@ -100,13 +103,18 @@ package final class BusLog {
             let found: LogPage = page(Array(taken))
             return context.clock.yield(for: .account(reader), as: "retained log") { completion(.success(found)) }
         }
-        archive.read(start..<end, bytes: bytes, for: .account(reader)) { result in
+        let finish: StoreCompletion<[LogRecord]> = { result in
             completion(
                 result.map { records in
                     let run = records.enumerated().prefix { $1.sequence == records[0].sequence + UInt64($0) }
-                    return page(run.map(\.element.event))
+                    return page(run.map { $0.element.event })
                 }
             )
+        }
+        if willGoOn {
+            ahead.read(start..<end, bytes: bytes, for: .account(reader), completion: finish)
+        } else {
+            archive.read(start..<end, bytes: bytes, for: .account(reader), completion: finish)
         }
     }
 
