@@ -155,7 +155,12 @@ extension TargetRedrive {
     func askRemoteQueues(of letters: [StoredLetter], completion: @escaping () -> Void) {
         guard context.forwarder != nil, !letters.isEmpty else { return completion() }
         context.clock.inPieces(letters[...], for: .account(order.queue.account)) { [self] letter in
-            if letter.kind == .rule || letter.isScheduled { _ = delivery(of: letter) }
+            // An account that keeps its letters loses none that another cell refuses.
+            guard letter.kind == .rule || letter.isScheduled,
+                let owner = ARN(letter.rule).flatMap({ AccountID($0.account) }),
+                !targets.keptLetters.isEnabled(for: owner)
+            else { return }
+            _ = delivery(of: letter)
         } then: { [self] in
             // The checks are repeated in the turn that writes the deliveries.
             obstacles = [:]
