@@ -40,6 +40,14 @@ extension InspectionService {
         guard [rule, target].allSatisfy({ $0.map { ARN($0) != nil } ?? true }) else {
             throw .validation("The fields rule and target must be ARNs.")
         }
+        let query: HealthListings.Query = HealthListings.Query(
+            region: TextKey(request.call.region),
+            rule: rule.map { TextKey($0) },
+            target: target.map { TextKey($0) }
+        )
+        if start > 0, let ordered = healthListings.statuses(for: query, of: request.address) {
+            return page(ordered, from: min(start, ordered.count), limit: limit, request, respond: respond)
+        }
         let health: HealthMonitor = explainer.health
         var found: [TargetStatus] = []
         router.clock.inPieces(health.names(of: request.address)[...], for: .account(request.address)) { name in
@@ -51,6 +59,7 @@ extension InspectionService {
             let ordered: [TargetStatus] = TargetStatus.State.allCases.flatMap { state in
                 found.filter { $0.state == state }
             }
+            healthListings.keep(ordered, for: query, of: request.address, on: router.clock)
             page(ordered, from: min(start, ordered.count), limit: limit, request, respond: respond)
         }
     }

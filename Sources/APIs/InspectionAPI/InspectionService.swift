@@ -31,6 +31,7 @@ package final class InspectionService: APIService {
     let retained: RetainedScope
     let catalogCalls: CatalogCalls
     let zones: any TimeZones
+    let healthListings: HealthListings = HealthListings()
     /// The name that the operator has given an account of this cell.
     let accountName: (AccountID) -> String?
     /// Serves this service, and those to which it sends letters.

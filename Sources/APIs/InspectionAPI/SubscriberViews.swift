@@ -52,9 +52,7 @@ struct SubscriberViews {
             switch result {
             case .failure(let error): respond(.failure(AWSError(error, of: record.arn.name)))
             case .success(let status):
-                let arn: String = record.arn.description
-                let name: TargetName? = monitor.names(of: record.arn.account).first { $0.rule == arn }
-                let health: TargetStatus? = name.flatMap { monitor.status(of: $0) }.map(access.limiting)
+                let health: TargetStatus? = monitor.status(ofSubscriber: record.arn).map(access.limiting)
                 access.viewer.render {
                     Self.json(status, of: record, health: health, for: access.viewer)
                 } then: {

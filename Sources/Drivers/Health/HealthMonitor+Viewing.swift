@@ -18,6 +18,13 @@ extension HealthMonitor {
     /// The targets of an account that may not be fine, in the order in which that began.
     package func names(of account: AccountID) -> [TargetName] { accounts[account]?.entries.map { $0.name } ?? [] }
 
+    /// Nil for a subscriber of a retained bus that is fine.
+    package func status(ofSubscriber arn: SubscriberARN) -> TargetStatus? {
+        let name: TargetName =
+            TargetName(kind: .subscriber, rule: arn.description, id: "", account: arn.account, region: arn.region)
+        return self[name].flatMap { status(of: $0.name) }
+    }
+
     /// Nil for a target that is fine.
     package func status(of name: TargetName) -> TargetStatus? {
         guard let entry = self[name] else { return nil }
