@@ -42,9 +42,7 @@ def large_events(tenant: Tenant, size: int, timer: Timer) -> None:
     timer.read("test a pattern", "console", lambda: tenant.call("TestPattern", pattern=pattern, events=[event]))
     timer.read("explain", "command", lambda: tenant.command("explain", first))
     timer.read("explain", "console", lambda: tenant.call("ExplainEvent", id=first))
-    timer.read("describe the fields", "command", lambda: tenant.command("bus", "schema", bus))
-    timer.read("describe the fields", "console", lambda: tenant.call("DescribeCatalog", bus=bus))
-    timer.read("check an event", "command", lambda: tenant.command("bus", "check", bus, "event.json"))
+    timer.read("show the catalog", "console", lambda: tenant.call("DescribeCatalog", bus=bus))
 
 
 def stored(tenant: Tenant, size: int, timer: Timer) -> None:
