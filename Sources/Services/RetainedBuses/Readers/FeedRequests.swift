@@ -183,6 +183,8 @@ final class FeedRequests {
         _ completion: @escaping FeedCompletion<FeedStatus>,
         change: @escaping (BusPosition) throws(FeedRefusal) -> ReaderRecord
     ) {
+        // Only a subscriber that the policies allow now can ask for a point. Its run needs the head, to mark what it reads again.
+        let knownHead: BusPosition? = if case .point = start { log.head } else { nil }
         locate(start, in: log) { [self] found in
             let position: BusPosition
             do throws(FeedRefusal) { position = try found.get() } catch { return completion(.failure(error)) }
@@ -204,7 +206,7 @@ final class FeedRequests {
                 roster.saveLater(reader)
                 // One that is refused does not learn what the bus has taken since.
                 guard progress.withdrawn == nil else {
-                    return completion(.success(FeedStatus(position: position, head: position)))
+                    return completion(.success(FeedStatus(position: position, head: knownHead ?? position)))
                 }
                 status(of: reader, at: log.shown(position), in: log, completion)
             }

@@ -7,7 +7,11 @@ import Testing
 @testable import Simulation
 
 struct RetainedSimulationTests {
-    @Test(arguments: TestScale.seeds(2, long: 2_000)) func eachSubscriberGetsExactlyItsEvents(seed: UInt64) {
+    /// In these, the owner withdraws the permission of a FIFO subscriber during its rewind.
+    private static let keptSeeds: Set<UInt64> = [886, 1_819]
+
+    @Test(arguments: keptSeeds.union(TestScale.seeds(2, long: 2_000)).sorted())
+    func eachSubscriberGetsExactlyItsEvents(seed: UInt64) {
         let options = SimulationOptions.retainedBus(
             seed: seed,
             nodes: 3,
