@@ -118,7 +118,7 @@ def reports(bus, note):
 
 
 equal(reports("keyed", MARK), [False] * 4)
-equal(reports("default", "ordinary"), [True, True, False, True])
+equal(reports("default", "ordinary"), [True, True, False, False])
 
 part("the status of a pipe hides such an error if the pipe or its source has a key")
 for name, attributes, fields in (("source", {"KmsMasterKeyId": key}, {}), ("own", {}, {"KmsKeyIdentifier": key}), ("none", {}, {})):

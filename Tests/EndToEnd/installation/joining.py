@@ -78,7 +78,7 @@ refused(second, f"busbar join {revoked}", "was revoked")
 token = invite(first)
 refused(second, f"busbar join {token} --address api2.example.com", "neither in the token")
 refused(second, f"busbar join {' '.join(pieces(token)[:-2])}", "incomplete")
-refused(second, f"busbar cell join {' '.join(pieces(token))}", "TOKEN")
+refused(second, f"busbar cell join {' '.join(pieces(token))}", "has no command 'join'")
 refused(first, f"busbar cell revoke {token}", "revoke-token")
 equal(files(second), before, "files after refusals")
 

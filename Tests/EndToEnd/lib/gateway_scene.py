@@ -46,7 +46,7 @@ def hosting_node(name, accounts, **options):
 
 def add_tenant(node, account):
     """Returns the tenant's key, whose id encodes the account."""
-    command = [cluster.BUSBAR, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
+    command = [node.program, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
     made = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
     return made["accessKeyId"], made["secretAccessKey"]
 

@@ -12,9 +12,9 @@ scene.issue("east/east=*", f"shop/shop={B}")
 door = scene.start_gateway()
 east = scene.hosting_node("east", [A], gossip={"seeds": [door.peer_address]})
 shop = scene.hosting_node("shop", [], peers=False, uplink={"seeds": [door.peer_address]})
+east.program = shop.program = sys.argv[1]
 keys = {east: scene.add_tenant(east, TENANT), shop: scene.add_tenant(shop, B)}
 for node in keys:
-    node.program = sys.argv[1]
     node.start()
 
 
