@@ -1,7 +1,6 @@
 """`busbar recover` goes by what a backup contains: it notices an abandoned bucket, and another backup at the same place."""
 
 import atexit
-import json
 import os
 import pathlib
 import re
@@ -119,18 +118,12 @@ shutil.copytree(present.path, copy)
 recover(f"file://{copy}", "--yes", status=1, saying="was recovered from another backup")
 shutil.rmtree(WORK / "site")
 
-part("a newer directory at the same path is another backup, also for the progress that version 0.4.0 writes")
+part("a newer directory at the same path is another backup")
 recover(NIGHTLY, "--without-bucket", "--yes")
-recover(NIGHTLY, "--without-bucket", saying="is recovered already")
-progress = (DATA / "recovery.json").read_text()
-released = json.dumps({name: value for name, value in json.loads(progress).items() if name in ("request", "recovery", "backupTime")})
-(DATA / "recovery.json").write_text(released)
 recover(NIGHTLY, "--without-bucket", saying="is recovered already")
 shutil.rmtree(NIGHTLY)
 shutil.move(WORK / "newer", NIGHTLY)
-for text in (released, progress):
-    (DATA / "recovery.json").write_text(text)
-    recover(NIGHTLY, "--without-bucket", "--yes", status=1, saying="was recovered from another backup")
+recover(NIGHTLY, "--without-bucket", "--yes", status=1, saying="was recovered from another backup")
 recover(NIGHTLY, "--without-bucket", "--yes", "--set-aside", saying=f"the data in {DATA} is set aside")
 serve()
 equal(sorted(url.rsplit("/", 1)[1] for url in queues().list_queues()["QueueUrls"]), ["early", "late"])

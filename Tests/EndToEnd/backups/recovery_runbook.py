@@ -149,7 +149,7 @@ refused(second, f"busbar recover {bucket.url} --kit {WORK}/hub-2.kit --address {
         "--until 2001-01-01T00:00:00Z --set-aside --yes", "before the oldest checkpoint")
 equal(sorted(path.name for path in (second.root / "lib/busbar/hub").iterdir()), files, "a mistyped time has set the store aside")
 printed = follow("Go back in time", second, kit="hub-2.kit", until=moment)
-check(f"Allows and secrets are back at {moment}, but IAM is not" in printed, printed)
+check(f"The recovery point is {moment}." in printed and "Access and revocations are carried forward" in printed, printed)
 equal(bodies(second, "kept"), {"before the mistake"})
 
 await_upload(second)
