@@ -11,7 +11,14 @@
     {{- if eq .name "files" -}}
       {{- $name := (first .projected.sources).configMap.name -}}
       {{- $data := (lookup "v1" "ConfigMap" $.Release.Namespace $name).data -}}
-      {{- if and $data (ne $name $current) }}{{ $_ := set $maps $name $data }}{{ end -}}
+      {{- if and $data (ne $name $current) -}}
+        {{- /* Helm takes a field over from kubectl only by changing it, and the next upgrade must be able to change these. */ -}}
+        {{- $note := "\n# Kept for the pods that have mounted it.\n" -}}
+        {{- if eq $name $v.name -}}
+          {{- range $file, $text := $data }}{{ $_ := set $data $file (print (trimSuffix $note $text) $note) }}{{ end -}}
+        {{- end -}}
+        {{- $_ := set $maps $name $data -}}
+      {{- end -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
