@@ -43,24 +43,6 @@ import Testing
         #expect(document[.group] == text && document[.deduplicationID] == text && document[.source] == nil)
     }
 
-    @Test func aFastReaderFindsItsNextPageReadAlready() throws {
-        for start in stride(from: 1, to: 40, by: 10) { try scene.publish(start...start + 9) }
-        scene.restart()
-        func read(from sequence: UInt64) throws -> LogPage? {
-            var result: Result<LogPage, StoreError>?
-            try scene.log.read(from: sequence, bytes: 1, for: RouterScene.b, willGoOn: true) { result = $0 }
-            scene.node.shard.run()
-            return try result?.get()
-        }
-        let second = try #require(try read(from: 1)).next
-        let expected = try scene.page(from: second, bytes: 1)
-        try scene.removeBlock(with: second)
-        #expect(try read(from: second) == expected)
-        try scene.removeBlock(with: expected.next)
-        scene.advance(by: ReadAhead.lifetime * 2)
-        #expect(try read(from: expected.next)?.lost?.lowerBound == expected.next, "an unused page is dropped")
-    }
-
     @Test func callsShareAWriteAndReadersHearOfItAfterTheResponses() throws {
         var writes = 0
         scene.store.replicate = { _, completion in

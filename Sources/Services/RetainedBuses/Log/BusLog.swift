@@ -31,7 +31,6 @@ package final class BusLog {
     private(set) var row: LogRow
     let archive: LogArchive
     let host: LogHost
-    private let ahead: ReadAhead
     /// The sequences below this one may have been used, although the store cannot read their events.
     private var unreadableEnd: UInt64 = 0
     /// The newest events, up to the head.
@@ -48,7 +47,6 @@ package final class BusLog {
         (bus, first, next, windowStart) = (row.bus, row.first, row.floor, row.windowStart)
         (self.row, self.host) = (row, host)
         archive = LogArchive(row, host.context)
-        ahead = ReadAhead(archive, clock: host.context.clock)
         newestMemory = host.context.ledger[row.bus.account].memory.charge(0, for: .parsed)
     }
 
@@ -77,12 +75,11 @@ package final class BusLog {
     }
 
     /// Reads consecutive events, at least one unless the page reaches the head. A page from the store ends with the block that
-    /// reaches `bytes`. The memory and the turn are those of `reader`. `willGoOn` says that it asks for the next page soon.
+    /// reaches `bytes`. The memory and the turn are those of `reader`.
     package func read(
         from sequence: UInt64,
         bytes: Int,
         for reader: AccountID,
-        willGoOn: Bool = false,
         completion: @escaping StoreCompletion<LogPage>
     ) {
         let (start, end): (UInt64, UInt64) = (max(sequence, first), next)
@@ -103,18 +100,13 @@ package final class BusLog {
             let found: LogPage = page(Array(taken))
             return context.clock.yield(for: .account(reader), as: "retained log") { completion(.success(found)) }
         }
-        let finish: StoreCompletion<[LogRecord]> = { result in
+        archive.read(start..<end, bytes: bytes, for: .account(reader)) { result in
             completion(
                 result.map { records in
                     let run = records.enumerated().prefix { $1.sequence == records[0].sequence + UInt64($0) }
-                    return page(run.map { $0.element.event })
+                    return page(run.map(\.element.event))
                 }
             )
-        }
-        if willGoOn {
-            ahead.read(start..<end, bytes: bytes, for: .account(reader), completion: finish)
-        } else {
-            archive.read(start..<end, bytes: bytes, for: .account(reader), completion: finish)
         }
     }
 

@@ -199,8 +199,7 @@ final class FeedScanner {
         let account: AccountID = scan.read.link.subscriber.account
         past.run(for: account) { [weak self] release in
             guard self != nil, !scan.isOver else { return release() }
-            let isFast: Bool = reader.chunkBytes == PastReads.chunkBytes.upperBound
-            log.read(from: sequence, bytes: reader.chunkBytes, for: account, willGoOn: isFast) { [weak self] result in
+            log.read(from: sequence, bytes: reader.chunkBytes, for: account) { [weak self] result in
                 guard let self, !scan.isOver else { return release() }
                 scan.release = release
                 switch result {
