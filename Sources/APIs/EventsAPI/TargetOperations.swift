@@ -90,7 +90,7 @@ extension EventService {
             let role: String? = target.definition["RoleArn"]?.string
             guard refusal == nil, !isLent(role, by: request) else { return }
             do throws(AWSError) {
-                try checkBusTarget(target.arn, role: role, bus: bus, rule: name, work: request.call.work)
+                try checkBusTarget(target.arn, role: role, bus: bus, rule: name, call: request.call)
             } catch {
                 refusal = error
             }
@@ -152,10 +152,11 @@ extension EventService {
         role: String?,
         bus: BusAddress,
         rule: String,
-        work: WorkBudget
+        call: APICall
     ) throws(AWSError) {
         guard let destination = BusAddress(arn: arn), destination.account != bus.account, !router.isElsewhere(arn)
         else { return }
+        let work: WorkBudget = call.work
         let root = "arn:\(ARN.partition(of: bus.region)):iam::\(bus.account):root"
         let request = AccessRequest(
             subject: role.map { .role(arn: $0, session: rule, account: bus.account) }
@@ -170,7 +171,10 @@ extension EventService {
         if !isIAMRole, let text = router.refusalToTarget(destination, request: request, work: work) {
             throw AWSError(.accessDenied, text)
         }
-        guard catalog.state.bus(destination) != nil else { return }
+        // A missing bus refuses as one without a policy does, so that only its own account learns the difference.
+        let isConcealed: Bool =
+            router.context.hosts(destination.account) && destination.account != call.caller.account && !router.isStrict
+        guard isConcealed || catalog.state.bus(destination) != nil else { return }
         let verdict =
             isIAMRole
             ? router.decider.decideResourcePolicy(request, work: work) : router.decider.decide(request, work: work)

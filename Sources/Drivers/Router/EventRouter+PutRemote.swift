@@ -129,8 +129,10 @@ extension EventRouter {
                 envelope: envelope
             )
             forward.arrival = putter.requestOrigin.arrival
-            forwarder.forward(forward, to: address.account, deadline: deadline) { [self] result in
-                completion(answer(to: result, id: id, envelope, address, putter))
+            forwarder.forward(forward, to: address.account, deadline: deadline) { [self, forward] result in
+                let told: Result<PeerVerdict, ForwardFailure> =
+                    intake.rules.concealingMissingBus(in: result, on: forward)
+                completion(answer(to: told, id: id, envelope, address, putter))
             }
         }
     }
@@ -155,13 +157,7 @@ extension EventRouter {
             note(.unknownBus)
             context.statistics.unknownBus += 1
             context.notice(.unknownBus(bus: address.arn, caller: putter.arn, eventID: id))
-            let missing: PutEventsResult = self.result(ofMissingBus: address.name, id: id, putter)
-            guard missing.isRefused else { return missing }
-            // A strict cell, or one of version 0.5.0, leaves it to this one to conceal that the bus is missing.
-            let path: IntakePath = IntakePath(to: address, by: putter.sender)
-            let failure: DeliveryFailure? = intake.rules.denial(of: path, sources: [], detailTypes: [], policy: nil)
-            return failure.map { .refused(code: PutEventsResult.denialCode, message: $0.message.withoutQuotes) }
-                ?? missing
+            return self.result(ofMissingBus: address.name, id: id, putter)
         case .success(.denied(let text)):
             context.notice(.denied(bus: address.arn, reason: text))
             return .refused(code: PutEventsResult.denialCode, message: text)

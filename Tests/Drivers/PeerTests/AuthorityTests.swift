@@ -53,7 +53,7 @@ import Testing
             case .malformed? = verdict({ $0.hops.insert(scene.bus(c, long).arn, at: 0) })
         else { return #expect(Bool(false)) }
         let longest = String(repeating: "x", count: 256)
-        #expect(verdict { $0.bus = scene.bus(b, longest).arn } == .unknownBus)
+        #expect(verdict { $0.bus = scene.bus(b, longest).arn }?.kind == "denied")
         #expect(verdict { $0.hops.insert(scene.bus(c, longest).arn, at: 0) } == .accepted)
     }
 
@@ -340,7 +340,7 @@ import Testing
         scene.run(.seconds(1))
         #expect(
             answer?.verdicts.map(\.kind) == [
-                "notCovered", "denied", "malformed", "notHosted", "unknownBus", "loop", "denied", "duplicate",
+                "notCovered", "denied", "malformed", "notHosted", "denied", "loop", "denied", "duplicate",
                 "accepted",
             ],
             "the rate lets the last one in: a second has passed"

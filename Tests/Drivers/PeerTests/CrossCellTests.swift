@@ -75,20 +75,39 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true]) func anUnknownBusMakesADeadLetterUnlessTheSenderIsStrict(isStrict: Bool) {
+    /// A rule of account a sends an event to the bus `orders` of account b, which does not exist.
+    private func sendToAMissingBus(isSenderStrict: Bool, isReceiverStrict: Bool) -> PeerScene {
         let scene = PeerScene()
-        scene.router.strictCompatibility = isStrict
+        scene.router.strictCompatibility = isSenderStrict
         scene.addCell([a])
-        scene.router.strictCompatibility = !isStrict
+        scene.router.strictCompatibility = isReceiverStrict
         scene.addCell([b])
         let config: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dlq", of: a, on: 0))])]
-        scene.putRule("out", on: scene.bus(a), of: 0, to: scene.bus(b, "missing").arn, config)
+        scene.putRule("out", on: scene.bus(a), of: 0, to: scene.bus(b, "orders").arn, config)
         scene.put("1", by: a, on: 0)
         scene.run(.seconds(1))
-        #expect(
-            scene.drain(a, on: 0, queue: "dlq").map { $0.attribute("ERROR_CODE") } == (isStrict ? [] : ["NO_RESOURCE"])
-        )
-        #expect(scene.book(a, on: 0).dropped == (isStrict ? 1 : 0), "spec: patterns §6.4")
+        return scene
+    }
+
+    @Test(arguments: [false, true]) func anUnknownBusMakesTheLetterOfAClosedOne(isReceiverStrict: Bool) throws {
+        let scene = sendToAMissingBus(isSenderStrict: false, isReceiverStrict: isReceiverStrict)
+        let missing = try #require(scene.drain(a, on: 0, queue: "dlq").first)
+        scene.cell(1).router.catalog.createBus(Bus(created: .zero), at: scene.bus(b, "orders")) { _ in }
+        scene.run(.seconds(1))
+        scene.put("2", by: a, on: 0)
+        scene.run(.seconds(1))
+        let closed = try #require(scene.drain(a, on: 0, queue: "dlq").last)
+        #expect(missing.attribute("ERROR_CODE") == "NO_PERMISSIONS")
+        for name in ["ERROR_CODE", "ERROR_MESSAGE", "RETRY_ATTEMPTS", "EXHAUSTED_RETRY_CONDITION"] {
+            #expect(missing.attribute(name) == closed.attribute(name), "\(name)")
+        }
+        #expect(scene.book(a, on: 0).deadLettered == 2 && scene.book(a, on: 0).waiting == 0)
+    }
+
+    @Test func anUnknownBusOfStrictCellsDropsTheEvent() {
+        let scene = sendToAMissingBus(isSenderStrict: true, isReceiverStrict: true)
+        #expect(scene.drain(a, on: 0, queue: "dlq").isEmpty)
+        #expect(scene.book(a, on: 0).dropped == 1, "spec: patterns §6.4")
         #expect(scene.book(a, on: 0).delivered == 0 && scene.book(a, on: 0).waiting == 0)
         #expect(scene.cell(0).router.statistics.unknownBus == 1)
         #expect(scene.cell(1).router.statistics.unknownBus == 1)

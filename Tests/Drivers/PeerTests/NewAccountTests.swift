@@ -42,7 +42,7 @@ import Testing
         scene.allow(a, on: b, of: 1)
         #expect(scene.offer([entry, named], to: 1, as: 0) == [.accepted, pending])
         scene.run(.seconds(600))
-        #expect(scene.offer([named], to: 1, as: 0) == [.unknownBus], "as for any account that is here")
+        #expect(isDenied(scene.offer([named], to: 1, as: 0)), "as for any account that is here")
         #expect(scene.numbers(b, on: 1) == ["1"])
     }
 

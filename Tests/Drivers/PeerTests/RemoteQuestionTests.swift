@@ -78,7 +78,7 @@ import Testing
         #expect(scene.cell(1).router.statistics.unknownBus == 0)
     }
 
-    @Test(arguments: [false, true]) func aMissingBusRefusesUnlessTheSenderIsStrict(isStrict: Bool) throws {
+    @Test(arguments: [false, true]) func aMissingBusRefusesUnlessTheCellsAreStrict(isStrict: Bool) throws {
         let scene = PeerScene()
         scene.router.strictCompatibility = isStrict
         scene.addCell([a])

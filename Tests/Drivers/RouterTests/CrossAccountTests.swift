@@ -74,10 +74,28 @@ import Testing
         scene.shard.run()
         for _ in 0..<10 { scene.put("shop") }
         let codes = scene.drain("dlq").map { $0.attribute("ERROR_CODE") }
-        #expect(codes == Array(repeating: "NO_RESOURCE", count: isStrict ? 0 : 10))
+        #expect(codes == Array(repeating: isOwn ? "NO_RESOURCE" : "NO_PERMISSIONS", count: isStrict ? 0 : 10))
         #expect(scene.book(scene.bus()).dropped == (isStrict ? 10 : 0))
         #expect(scene.notices.contains { $0.kind == "unknownBus" } == isStrict, "it says that the event is dropped")
-        #expect(scene.router.statistics.unknownBus == 10)
+        #expect(scene.router.statistics.unknownBus == (isOwn || isStrict ? 10 : 0))
+    }
+
+    @Test(arguments: [false, true]) func aMissingTargetBusOfAnotherAccountIsLikeAClosedOne(hasPolicy: Bool) throws {
+        let scene = RouterScene()
+        let orders = scene.bus("orders", of: RouterScene.b)
+        let config: JSONObject = ["DeadLetterConfig": .object(["Arn": .string(scene.createQueue("dlq"))])]
+        scene.putRule("out", pattern: all, on: scene.bus(), targets: [(orders.arn, config)])
+        scene.put("shop")
+        let missing = try #require(scene.drain("dlq").first)
+        #expect(scene.router.books[orders] == nil)
+        scene.createBus(orders)
+        if hasPolicy { scene.allow("999988887777", on: orders) }
+        scene.put("shop")
+        let closed = try #require(scene.drain("dlq").first)
+        #expect(missing.attribute("ERROR_CODE") == "NO_PERMISSIONS")
+        for name in ["ERROR_CODE", "ERROR_MESSAGE", "RETRY_ATTEMPTS", "EXHAUSTED_RETRY_CONDITION"] {
+            #expect(missing.attribute(name) == closed.attribute(name), "\(name)")
+        }
     }
 
     @Test func aQueueOfAnotherAccountNeedsItsPolicy() throws {

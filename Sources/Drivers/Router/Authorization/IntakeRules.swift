@@ -1,7 +1,10 @@
 import Accounting
 import Authorization
+import Cluster
 import Delivery
+import EventModel
 import KeyManagement
+import PeerProtocol
 import SansIO
 import StorePorts
 
@@ -22,14 +25,7 @@ package struct IntakeRules {
         } else {
             switch find(path) {
             case .success(let found): place = found
-            case .failure(.unknownBus):
-                // A caller that may not put events must not learn whether the bus exists.
-                if path.isPut && !path.sender.isRoot || concealsMissingBus(on: path), path.asksPolicies,
-                    let failure = denial(event, by: path, policy: nil)
-                {
-                    return .failure(.denied(failure))
-                }
-                return .failure(.unknownBus)
+            case .failure(.unknownBus): return .failure(refusalOfMissingBus(event, by: path))
             case .failure(.pending)
             where path.origin == nil && !path.sender.isRule && context.settings.peers?.isEdge == true:
                 // A caller still has its event after a refusal, so a new edge need not hold that back.
@@ -54,10 +50,47 @@ package struct IntakeRules {
         return .success(place)
     }
 
-    /// Whether a missing bus refuses the sender as a bus without a policy does, because it would belong to another account.
+    /// A sender that may not put events must not learn whether the bus exists. It gets what a bus without a policy would say.
+    private func refusalOfMissingBus(_ event: ArrivingEvent, by path: IntakePath) -> IntakeRefusal {
+        guard path.isPut && !path.sender.isRoot || concealsMissingBus(on: path), path.asksPolicies,
+            let failure = denial(event, by: path, policy: nil)
+        else { return .unknownBus }
+        if let origin = path.origin,
+            let loop = context.settings.hopFailure(event.hops, from: origin, to: path.destination)
+        {
+            return .loop(loop)
+        }
+        if path.canWait { path.setup = context.edgeSetup(of: path.destination.account) }
+        return awaitsSetup(event, by: path) ? .pending : .denied(failure)
+    }
+
+    /// Whether the policies are asked about a missing bus, because another account than its own would learn the outcome: that of
+    /// the sender, of the rule that uses a bound role, or of the target's author.
     private func concealsMissingBus(on path: IntakePath) -> Bool {
-        !path.sender.isRule && path.sender.subject.account != path.destination.account
-            && !context.settings.strictCompatibility
+        guard !context.settings.strictCompatibility else { return false }
+        let owner: AccountID = path.destination.account
+        if let author = path.sender.author, author.account != owner { return true }
+        return path.sender.subject.account != owner || path.sender.role?.boundUse != nil
+    }
+
+    /// Replaces `unknownBus` with the verdict of a bus without a policy. A strict cell, or one of version 0.5.0, leaves that to the
+    /// sender's cell. A bound role belongs to the account of the bus, so only that cell can decide about it.
+    package func concealingMissingBus(in result: Result<PeerVerdict, ForwardFailure>, on entry: ForwardEntry)
+        -> Result<PeerVerdict, ForwardFailure>
+    {
+        guard case .success(.unknownBus) = result, !context.settings.strictCompatibility,
+            let bus = BusAddress(arn: entry.bus), ARN(entry.principal)?.account != bus.account.description
+        else { return result }
+        let sender: AccountID = entry.sourceAccount
+        let request: AccessRequest = AccessRequest(
+            subject: .remote(arn: entry.principal, session: entry.session, account: sender, organization: .unstated),
+            action: IntakePath.action,
+            resource: PolicyResource(arn: bus.arn, account: bus.account, region: bus.region),
+            origin: .node(in: bus.region)
+        )
+        let work: WorkBudget = context.work(about: sender)
+        guard case .denied(let text) = context.decider.decideResourcePolicy(request, work: work) else { return result }
+        return .success(.denied(text))
     }
 
     /// Whether an event has waited for an edge that is still being set up.

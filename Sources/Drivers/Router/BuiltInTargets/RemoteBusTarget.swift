@@ -101,7 +101,9 @@ final class RemoteBusTarget: TargetKind {
                 pace.noteAccepted(entries[place].content.count)
                 return answers.add(DeliveryResult(index, .delivered))
             }
-            answers.add(DeliveryResult(index, outcome(of: result, entries[place])))
+            let told: Result<PeerVerdict, ForwardFailure> =
+                intake.rules.concealingMissingBus(in: result, on: entries[place])
+            answers.add(DeliveryResult(index, outcome(of: told, entries[place])))
         }
         if !refused.isEmpty { report(refused) }
     }

@@ -9,13 +9,15 @@ import StorePorts
 /// They come there as if a rule of the archive's bus had sent them. The remote cell asks the policy of the bus about each.
 struct ReplayForwarding {
     private let forwarder: PeerForwarder
+    private let rules: IntakeRules
     private let account: AccountID
     /// An entry with what all entries have in common.
     private let model: ForwardEntry
     private let seed: UInt64
 
-    init(_ replay: Replay, from bus: BusAddress, by forwarder: PeerForwarder) {
+    init(_ replay: Replay, from bus: BusAddress, by forwarder: PeerForwarder, rules: IntakeRules) {
         self.forwarder = forwarder
+        self.rules = rules
         let request = replay.request
         let partition = ARN.partition(of: request.archive.region)
         account = request.bus.account
@@ -42,8 +44,8 @@ struct ReplayForwarding {
         guard !entries.isEmpty else { return completion(.success(counts)) }
         var counts = counts
         var (missing, fault) = (entries.count, StoreError?.none)
-        forwarder.forward(entries, to: account) { _, result in
-            switch result {
+        forwarder.forward(entries, to: account) { [rules, model] _, result in
+            switch rules.concealingMissingBus(in: result, on: model) {
             case .failure(let failure): fault = StoreError(.failed, failure.message)
             case .success(let verdict):
                 switch verdict {

@@ -63,7 +63,7 @@ final class ReplayPutter {
         if request.bus.account != request.archive.account, let forwarder = router.forwarder,
             let archive = router.catalog.state.archive(request.archive)
         {
-            forwarding = ReplayForwarding(replay, from: archive.bus, by: forwarder)
+            forwarding = ReplayForwarding(replay, from: archive.bus, by: forwarder, rules: replays.router.intake.rules)
         } else {
             forwarding = nil
         }

@@ -64,6 +64,17 @@ import Testing
         #expect(scene.events("ListTagsForResource", #"{"ResourceARN":"\#(secret)"}"#).code == "AccessDeniedException")
     }
 
+    @Test func putTargetsDoesNotTellAMissingBusFromAClosedOne() {
+        let scene = APIScene()
+        scene.events("PutRule", #"{"Name":"r","EventPattern":"{\"source\":[\"s\"]}"}"#)
+        let input = #"{"Rule":"r","Targets":[{"Id":"1","Arn":"arn:aws:events:us-east-1:444455556666:event-bus/o"}]}"#
+        let missing = scene.events("PutTargets", input)
+        scene.events("CreateEventBus", #"{"Name":"o"}"#, as: "b")
+        let closed = scene.events("PutTargets", input)
+        #expect(missing.code == "AccessDeniedException" && closed.code == missing.code)
+        #expect(closed.message == missing.message)
+    }
+
     @Test func tagKeysThatDifferInCaseAloneAreRefused() {
         let scene = APIScene()
         let arn = "arn:aws:events:us-east-1:111122223333:event-bus/default"

@@ -69,6 +69,21 @@ struct RetainedTargetTests {
         #expect(scene.cell(0).parts.retainedBuses.log(of: bus)?.head.next == 1)
     }
 
+    @Test func aMissingBusMakesTheLetterOfAClosedOne() throws {
+        let bus = connect(allows: false)
+        scene.put("1", by: a, on: 1)
+        scene.run(.seconds(5))
+        let closed = try #require(scene.drain(a, on: 1, queue: "dlq").first)
+        scene.cell(0).parts.retainedBuses.delete(bus) { _ in }
+        scene.run(.seconds(1))
+        #expect(scene.cell(0).parts.retainedBuses.log(of: bus)?.head.next == nil)
+        scene.put("2", by: a, on: 1)
+        scene.run(.seconds(5))
+        let missing = try #require(scene.drain(a, on: 1, queue: "dlq").first)
+        #expect(missing.attribute("ERROR_CODE") == "NO_PERMISSIONS")
+        #expect(missing.attribute("ERROR_MESSAGE") == closed.attribute("ERROR_MESSAGE"))
+    }
+
     @Test func aSubscriberSendsToAClassicBusOfAnotherCell() {
         let bus = connect()
         scene.addCell([PeerScene.c])
