@@ -30,7 +30,7 @@ extension FunctionService {
     }
 
     private func reserve(_ limit: Int?, for address: FunctionAddress, _ respond: @escaping Respond) {
-        change(address, respond) { edit in
+        change(address, respond, usesReserve: limit == nil) { edit in
             edit.deployment.concurrency = limit
             return limit.map(Self.concurrency)
         }

@@ -227,7 +227,7 @@ extension FunctionService {
                     respond(result.map { nil }.mapError { AWSError($0, reference) })
                 }
             }
-            change(reference.function, respond) { edit throws(DeploymentFault) in
+            change(reference.function, respond, usesReserve: true) { edit throws(DeploymentFault) in
                 try edit.deleteVersion(version)
                 return nil
             }

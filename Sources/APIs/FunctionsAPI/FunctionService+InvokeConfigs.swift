@@ -108,7 +108,7 @@ extension FunctionService {
         )
         .run { [self] request, respond in
             let reference: FunctionReference = request.address
-            change(reference.function, respond) { edit throws(DeploymentFault) in
+            change(reference.function, respond, usesReserve: true) { edit throws(DeploymentFault) in
                 guard edit.deployment.invokeConfigs.removeValue(forKey: reference.configName) != nil else {
                     throw reference.missingConfig
                 }

@@ -42,7 +42,7 @@ extension FunctionService {
                 rest: RESTBinding("DELETE", one, status: 204),
                 decode: Self.aliasName
             ).run { [self] request, respond in
-                change(request.address, respond) { [name = request.fields] edit in
+                change(request.address, respond, usesReserve: true) { [name = request.fields] edit in
                     edit.deleteAlias(name)
                     return nil
                 }

@@ -120,8 +120,11 @@ public final class FunctionService: APIService {
     func change(
         _ address: FunctionAddress,
         _ respond: @escaping Respond,
+        usesReserve: Bool = false,
         edit: @escaping FunctionCatalog.DeploymentChange<JSONObject?>
     ) {
-        functions.changeDeployment(of: address, change: edit) { respond($0.mapError { AWSError($0, of: address) }) }
+        functions.changeDeployment(of: address, usesReserve: usesReserve, change: edit) {
+            respond($0.mapError { AWSError($0, of: address) })
+        }
     }
 }

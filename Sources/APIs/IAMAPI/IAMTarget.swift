@@ -94,7 +94,9 @@ struct IAMTarget<Entity: Sendable> {
     func change(_ name: String, _ body: @escaping (IAMRequest, Entity, IAMTransaction) throws(IAMError) -> Void)
         -> DeclaredOperation
     {
-        create(name) { request, entity, change throws(IAMError) in
+        let isRemoval: Bool = ["Delete", "Detach", "Remove"].contains { name.hasPrefix($0) }
+        return create(name) { request, entity, change throws(IAMError) in
+            change.usesReserve = isRemoval
             try body(request, entity, change)
             return nil
         }

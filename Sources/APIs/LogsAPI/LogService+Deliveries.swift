@@ -161,10 +161,11 @@ extension LogService {
     private func edit(
         _ key: ResourceKey,
         as noun: String? = nil,
+        usesReserve: Bool = false,
         _ respond: @escaping Respond,
         _ change: @escaping (inout DeliveryPart) throws(AWSError) -> Void
     ) {
-        parts.put(key) { current throws(AWSError) in
+        parts.put(key, usesReserve: usesReserve) { current throws(AWSError) in
             guard var part = current ?? noun.map({ _ in DeliveryPart(fields: [:]) }) else { throw .missing(key) }
             try change(&part)
             return part
@@ -268,7 +269,7 @@ extension LogService {
             },
             AWSOperation("DeleteDeliveryDestinationPolicy", on: destination, audit: .change("deliveryDestinationName"))
                 .run { [self] request, respond in
-                    edit(request.address, respond) { part throws(AWSError) in part.policy = nil }
+                    edit(request.address, usesReserve: true, respond) { part throws(AWSError) in part.policy = nil }
                 },
         ]
     }

@@ -107,7 +107,7 @@ extension EventRouter {
 
     /// Removes a bus's policy. The bus need not have one.
     public func removePolicy(of address: BusAddress, completion: @escaping (Result<Bus, CatalogError>) -> Void) {
-        changePolicy(of: address, completion: completion) { _ in nil }
+        changePolicy(of: address, usesReserve: true, completion: completion) { _ in nil }
     }
 
     /// Removes the statement with that id.
@@ -116,7 +116,7 @@ extension EventRouter {
         of address: BusAddress,
         completion: @escaping (Result<Bus, CatalogError>) -> Void
     ) {
-        changePolicy(of: address, completion: completion) { (present) throws(CatalogError) in
+        changePolicy(of: address, usesReserve: true, completion: completion) { (present) throws(CatalogError) in
             do throws(PolicyError) {
                 switch try Self.document(present)?.removing(sid: sid) {
                 case nil, .unknownStatement: break
@@ -132,6 +132,7 @@ extension EventRouter {
 
     private func changePolicy(
         of address: BusAddress,
+        usesReserve: Bool = false,
         completion: @escaping (Result<Bus, CatalogError>) -> Void,
         change: @escaping (String?) throws(CatalogError) -> String?
     ) {
@@ -139,6 +140,7 @@ extension EventRouter {
         let now = context.clock.wall
         catalog.updateBus(
             address,
+            usesReserve: usesReserve,
             change: { (bus) throws(CatalogError) in
                 var bus = bus
                 // A restore or a lower quota can leave a policy above the limit. It may then shrink step by step.

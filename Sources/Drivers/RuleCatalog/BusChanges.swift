@@ -20,11 +20,13 @@ extension Catalog {
     /// Changes a bus. `change` gets the current bus and returns the new one, or throws.
     public func updateBus(
         _ address: BusAddress,
+        usesReserve: Bool = false,
         change: @escaping (Bus) throws(CatalogError) -> Bus,
         completion: @escaping (Result<Bus, CatalogError>) -> Void
     ) {
         perform(
             for: address.account,
+            usesReserve: usesReserve,
             { state throws(CatalogError) in
                 let bus = try change(try state.existingBus(address))
                 return ([.bus(address, bus)], bus)

@@ -134,7 +134,9 @@ extension ScheduleDriver {
                 if let refusal = refuseRecord(key, new.memoryBytes, place.account) { throw .limit(refusal) }
                 // The change counts at once, so that no schedule comes into a group behind its deletion.
                 groups.set(new, name, at: place)
-                store.configure([ConfigurationChange(key: key, value: new.value)]) { [self] result in
+                var change = ConfigurationChange(key: key, value: new.value)
+                change.usesReserve = new.group.isDeleting
+                store.configure([change]) { [self] result in
                     if case .failure(let error) = result {
                         groups.set(old, name, at: place)
                         return finish(.failure(.store(error)))

@@ -40,7 +40,7 @@ extension FunctionCatalog {
         revision: String?,
         completion: @escaping (Result<Function, FunctionFault>) -> Void
     ) {
-        changePolicy(of: reference, revision: revision, createsIt: true, completion: completion) {
+        changePolicy(of: reference, revision: revision, isRemoval: false, completion: completion) {
             (policy) throws(FunctionFault) in
             guard !policy.contains(permission.sid) else { throw .statementExists }
             policy.add(permission.statement(on: reference))
@@ -62,7 +62,7 @@ extension FunctionCatalog {
         revision: String?,
         completion: @escaping (Result<Function, FunctionFault>) -> Void
     ) {
-        changePolicy(of: reference, revision: revision, createsIt: false, completion: completion) {
+        changePolicy(of: reference, revision: revision, isRemoval: true, completion: completion) {
             (policy) throws(FunctionFault) in
             guard policy.text != nil else { throw .noPolicy }
             guard policy.contains(sid) else { throw .noSuchStatement }
@@ -86,12 +86,12 @@ extension FunctionCatalog {
     private func changePolicy(
         of reference: FunctionReference,
         revision: String?,
-        createsIt: Bool,
+        isRemoval: Bool,
         completion: @escaping (Result<Function, FunctionFault>) -> Void,
         change: @escaping (inout FunctionPolicy) throws(FunctionFault) -> Void
     ) {
         let place = reference.qualifier ?? ""
-        changeFunction(reference.function, createsIt: createsIt, completion: completion) {
+        changeFunction(reference.function, createsIt: !isRemoval, usesReserve: isRemoval, completion: completion) {
             [self] (function) throws(FunctionFault) in
             guard matches(revision, reference, of: function) else { throw .otherRevision }
             var policy = try FunctionPolicy(function.policies[place])
@@ -107,11 +107,13 @@ extension FunctionCatalog {
     func changeFunction(
         _ address: FunctionAddress,
         createsIt: Bool,
+        usesReserve: Bool = false,
         completion: @escaping (Result<Function, FunctionFault>) -> Void,
         change: @escaping (inout Function) throws(FunctionFault) -> Void
     ) {
         let now = context.clock.wall
-        catalog.changeFunctions(of: address.account, completion) { state throws(FunctionFault) in
+        catalog.changeFunctions(of: address.account, usesReserve: usesReserve, completion) {
+            state throws(FunctionFault) in
             let present = state.functions[address]
             if present == nil {
                 guard createsIt else { throw .noSuchFunction }
@@ -133,11 +135,13 @@ extension Catalog {
     /// Runs a change of an account's functions.
     func changeFunctions<Value>(
         of account: AccountID,
+        usesReserve: Bool = false,
         _ completion: @escaping (Result<Value, FunctionFault>) -> Void,
         _ change: @escaping (CatalogState) throws(FunctionFault) -> (deltas: [CatalogDelta], value: Value)
     ) {
         perform(
             for: account,
+            usesReserve: usesReserve,
             { state throws(CatalogError) in
                 do throws(FunctionFault) {
                     let outcome = try change(state)

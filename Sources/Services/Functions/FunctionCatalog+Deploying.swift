@@ -24,10 +24,13 @@ extension FunctionCatalog {
 
     package func changeDeployment<Value>(
         of address: FunctionAddress,
+        usesReserve: Bool = false,
         change: @escaping DeploymentChange<Value>,
         completion: @escaping (Result<Value, DeploymentFault>) -> Void
     ) {
-        edit(address, change, completion) { state throws(DeploymentFault) in try state.deployment(of: address) }
+        edit(address, usesReserve: usesReserve, change, completion) { state throws(DeploymentFault) in
+            try state.deployment(of: address)
+        }
     }
 
     /// Deletes a function with its code and policies. Events that wait for it go on waiting, and a worker with a command creates
@@ -48,6 +51,7 @@ extension FunctionCatalog {
 
     private func edit<Value>(
         _ address: FunctionAddress,
+        usesReserve: Bool = false,
         _ change: @escaping DeploymentChange<Value>,
         _ completion: @escaping (Result<Value, DeploymentFault>) -> Void,
         base: @escaping (CatalogState) throws(DeploymentFault) -> Deployment
@@ -58,7 +62,7 @@ extension FunctionCatalog {
             if case .success = result { noteChange(of: address) }
             completion(result)
         }
-        catalog.changeFunctions(of: address.account, finish) { state throws(FunctionFault) in
+        catalog.changeFunctions(of: address.account, usesReserve: usesReserve, finish) { state throws(FunctionFault) in
             do throws(DeploymentFault) {
                 var edit = DeploymentEdit(try base(state), at: address, in: state, now: now, revision: revision)
                 let value = try change(&edit)

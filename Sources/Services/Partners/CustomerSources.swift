@@ -59,7 +59,7 @@ package final class CustomerSources {
 
     /// Deletes a partner bus. The new expiration time has no effect while the bus exists.
     package func deleteBus(_ address: BusAddress, completion: @escaping Completion<Void>) {
-        change(address) { [self] source, state throws(PartnerError) in
+        change(address, usesReserve: true) { [self] source, state throws(PartnerError) in
             if state == .active { source.expires = router.now + SourceState.lifetime }
         } completion: { [self] result in
             if case .failure(let error) = result, error != .notFound(address.name) { return completion(result) }
@@ -86,10 +86,11 @@ package final class CustomerSources {
 
     private func change(
         _ bus: BusAddress,
+        usesReserve: Bool = false,
         _ body: @escaping (inout EventSource, SourceState) throws(PartnerError) -> Void,
         completion: @escaping Completion<Void>
     ) {
-        table.put(key(bus)) { [self] current throws(PartnerError) in
+        table.put(key(bus), usesReserve: usesReserve) { [self] current throws(PartnerError) in
             guard var source = current, let state = describe(bus)?.state else { throw .notFound(bus.name) }
             try body(&source, state)
             return source

@@ -73,7 +73,7 @@ package final class PartnerSources {
 
     /// Withdraws a source, if that customer has it.
     package func delete(_ key: ResourceKey, for customer: AccountID, completion: @escaping Completion<Void>) {
-        table.put(key) { [self] record throws(PartnerError) in
+        table.put(key, usesReserve: true) { [self] record throws(PartnerError) in
             guard let record, record.current?.customer == customer else { throw .notFound(key.name) }
             return PartnerSource(
                 offers: record.offers.map { $0.customer == customer ? $0.withdrawn(at: router.now) : $0 }

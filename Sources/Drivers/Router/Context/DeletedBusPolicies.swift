@@ -73,7 +73,7 @@ final class DeletedBusPolicies {
             table[key].map { TextKey($0.policy) == TextKey(policy) && $0.tags == tags } ?? false
         }
         let new: ResourceKey = table.key("\(bus.name):\(row.deleted.milliseconds)", of: bus.account, region: bus.region)
-        table.put(same ?? new) { _ throws(ResourceError) in
+        table.put(same ?? new, usesReserve: true) { _ throws(ResourceError) in
             row
         } completion: { (result: Result<DeletedBusPolicy, ResourceError>) in
             switch result {

@@ -22,6 +22,8 @@ package final class IAMTransaction {
 
     /// Whether the change may say who is in a ``Team``. Otherwise a tenant could put its role into everybody's menu.
     var isByOperator: Bool = false
+    /// Whether the change only deletes or detaches something, so that a full disk takes the rows that it rewrites.
+    package var usesReserve: Bool = false
 
     fileprivate init(_ store: IAMStore, _ account: AccountID) { (self.store, self.account) = (store, account) }
 
@@ -245,6 +247,7 @@ package final class IAMTransaction {
         do { writes.append(try table.prepare(record, at: table.key(name, of: account))) } catch {
             throw IAMError(error)
         }
+        writes[writes.count - 1].change.usesReserve = usesReserve
     }
 }
 

@@ -34,6 +34,12 @@ import Testing
         #expect(isDeleted && storedPolicies == 1)
     }
 
+    @Test func itSucceedsOnAFullDisk() {
+        scene.api.store.faults.isFull = true
+        scene.root("events:DeleteEventBus", "'Name':'gone'")
+        #expect(isDeleted && storedPolicies == 1)
+    }
+
     @Test func itSucceedsAtTheMemoryLimit() {
         scene.router.ledger.memory.limits.accountResources = 1
         scene.root("events:DeleteEventBus", "'Name':'gone'")

@@ -77,6 +77,16 @@ import Testing
         }
     }
 
+    @Test func aFullDiskTakesTheDeletionOfABusAndOfItsSource() {
+        call("CreatePartnerEventSource")
+        call("CreateEventBus")
+        scene.store.faults.isFull = true
+        #expect(call("DeleteEventBus").status == 200)
+        #expect(call("DescribeEventSource").body["State"]?.string == "PENDING")
+        #expect(call("DeletePartnerEventSource").status == 200)
+        #expect(call("DescribePartnerEventSource").code == "ResourceNotFoundException")
+    }
+
     @Test func operationsFollowTheStateTable() {
         let (create, delete) = ("CreatePartnerEventSource", "DeletePartnerEventSource")
         let (activate, deactivate) = ("ActivateEventSource", "DeactivateEventSource")

@@ -24,6 +24,36 @@ import Testing
         #expect(scene.events("PutEvents", put).status == 200)
     }
 
+    /// Each of these deletions rewrites a row, which a full disk takes only into its reserve.
+    @Test func aFullStoreTakesDeletions() {
+        let scene = DenyScene()
+        let function = "'FunctionName':'deployed'"
+        let grant = "'StatementId':'s','Principal':'444455556666'"
+        let statement = #"{\'Effect\':\'Allow\',\'Action\':\'sqs:*\',\'Resource\':\'*\'}"#
+        let policy = #"'{\'Version\':\'2012-10-17\',\'Statement\':[\#(statement)]}'"#
+        scene.root("lambda:PublishVersion", function)
+        scene.root("lambda:CreateAlias", "\(function),'Name':'live','FunctionVersion':'1'")
+        scene.root("lambda:PutFunctionConcurrency", "\(function),'ReservedConcurrentExecutions':1")
+        scene.root("lambda:PutFunctionEventInvokeConfig", "\(function),'MaximumRetryAttempts':1")
+        scene.root("lambda:AddPermission", "\(function),\(grant),'Action':'lambda:InvokeFunction'")
+        scene.root("events:PutPermission", "'EventBusName':'b',\(grant),'Action':'events:PutEvents'")
+        scene.root("iam:CreateUser", "'UserName':'bob'")
+        scene.root("iam:PutUserPolicy", "'UserName':'bob','PolicyName':'p','PolicyDocument':\(policy)")
+        scene.api.store.faults.isFull = true
+        scene.root("lambda:DeleteAlias", "\(function),'Name':'live'")
+        scene.root("lambda:DeleteFunction", "\(function),'Qualifier':'1'")
+        scene.root("lambda:DeleteFunctionConcurrency", function)
+        scene.root("lambda:DeleteFunctionEventInvokeConfig", function)
+        scene.root("lambda:RemovePermission", "\(function),'StatementId':'s'")
+        scene.root("lambda:DeleteFunction", function)
+        scene.root("events:RemovePermission", "'EventBusName':'b','StatementId':'s'")
+        scene.root("iam:DeleteUserPolicy", "'UserName':'bob','PolicyName':'p'")
+        scene.root("iam:DeleteUser", "'UserName':'bob'")
+        scene.root("scheduler:DeleteScheduleGroup", "'Name':'g'")
+        #expect(scene.error("iam:CreateUser", "'UserName':'carol'") != "")
+        #expect(scene.error("scheduler:CreateScheduleGroup", "'Name':'other'") != "")
+    }
+
     /// These services name the error in a header.
     @Test func aFullStoreThrottlesSchedulesAndPermissionsOfFunctions() {
         let scene = APIScene()
