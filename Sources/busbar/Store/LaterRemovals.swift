@@ -7,6 +7,8 @@ import Trust
 
 /// The cells that a backup has, and that this machine knows to be removed since. Only a member of the group can know that.
 struct LaterRemovals {
+    /// Whether the running group was asked. The files of a machine miss a removal for which it was down.
+    let isComplete: Bool
     private let cells: [String]
 
     /// `names` are the cells of the group according to the backup.
@@ -16,6 +18,7 @@ struct LaterRemovals {
             names.count > 1
             && kit.files.contains { !$0.isPublic && FileManager.default.contents(atPath: $0.path) == $0.content }
         guard isMember else {
+            isComplete = false
             cells = []
             return
         }
@@ -24,6 +27,7 @@ struct LaterRemovals {
             GroupCell(name: kit.cell, node: kit.node, file: file, credentials: try AdminCredentials.parse([]))
         let record: GroupRecord? = first.groupView(awaitsLeader: false)?.record
         let folder: String = URL(fileURLWithPath: file).deletingLastPathComponent().path
+        isComplete = record != nil
         cells = names.filter { name in
             if let record { return record.state(of: name) == .removed }
             return FileManager.default.fileExists(atPath: "\(folder)/\(name).yaml.removed")

@@ -150,10 +150,12 @@ struct RecoverCommand: AsyncParsableCommand {
             return source
         }
         let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)
-        try LaterRemovals(among: selection.roster.names, kit: kit).report(isRehearsal: rehearse)
+        let removals: LaterRemovals = try LaterRemovals(among: selection.roster.names, kit: kit)
+        try removals.report(isRehearsal: rehearse)
         let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes)
         if rehearse {
-            let host: RehearsalPlaces = RehearsalPlaces(address: address, scratch: scratch)
+            let host: RehearsalPlaces =
+                RehearsalPlaces(address: address, scratch: scratch, hasCheckedRemovals: removals.isComplete)
             try GroupRehearsal(of: selection, on: host, options: options, console: terminal).run()
         } else {
             let host: RecoveryPlaces = RecoveryPlaces(command: self, kit: kit, sources: selection.backups)

@@ -12,6 +12,7 @@ struct RehearsalPlaces: RehearsalHost {
     let address: String?
     /// The parent of the temporary directories.
     let scratch: String?
+    let hasCheckedRemovals: Bool
 
     func makeRehearsal(of source: RecoverySource) throws -> any RehearsalMachine {
         try Rehearsal(source, address: address, scratch: scratch)

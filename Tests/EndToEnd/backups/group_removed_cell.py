@@ -1,5 +1,7 @@
 """The middle cell of a group is removed. Its backup stays in the bucket, and neither a rehearsal nor a recovery takes it."""
 
+import shutil
+
 import installed_group
 import yaml
 from group_recovery_scene import (
@@ -26,6 +28,11 @@ add(A, "hub")
 add(C, "hub-c")
 await_uploads(first)
 first.run("busbar backup /var/lib/busbar-backups/hub/earlier", 180)
+shutil.copytree(first.root / "lib/busbar-backups/hub", WORK / "copies")
+
+part("on a machine of the group, the rehearsal of a directory passes for all cells")
+printed = first.run(f"busbar recover /var/lib/busbar-backups/hub/earlier --kit {WORK}/hub.kit --address {first.place.host} --rehearse", 300)
+check(printed.count("The rehearsal has passed") == 3 and "inconclusive" not in printed, printed)
 
 part("hub-b is removed while it is down, so its own backup does not know")
 first.kill("hub-b")
@@ -35,6 +42,11 @@ refused(first, f"busbar recover /var/lib/busbar-backups/hub/earlier --kit {WORK}
 for cell, url in {"hub": bucket.url, "hub-c": f"{bucket.url}/cells/hub-c"}.items():
     first.run(f"busbar backup enable {url} --config /etc/busbar/{cell}.yaml")
 first.kill()
+
+part("elsewhere, the earlier directory passes only for the cell that cannot be removed")
+printed = second.run(f"busbar recover {WORK}/copies/earlier --kit {WORK}/hub.kit --address {second.place.host} --rehearse", 300)
+equal((printed.count("The rehearsal has passed"), printed.count("busbar kit rehearsed")), (1, 1), printed)
+check(all(f"The rehearsal of {cell} is inconclusive" in printed for cell in ("hub-b", "hub-c")), printed)
 
 part("it is refused by name, and otherwise skipped")
 for more in ("--rehearse", "--start --yes"):

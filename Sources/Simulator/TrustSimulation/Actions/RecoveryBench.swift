@@ -122,6 +122,9 @@ extension RecoveryBench: RecoveryHost {
 }
 
 extension RecoveryBench: RehearsalHost {
+    /// The simulated operator knows the group, and expects a pass only for its present cells.
+    var hasCheckedRemovals: Bool { true }
+
     func makeRehearsal(of source: RecoverySource) -> any RehearsalMachine {
         let cell: RecoveringCell = RecoveringCell(source, on: host, by: user)
         cells[source.cell] = cell

@@ -170,6 +170,9 @@ package enum PresentBackup: Equatable, Sendable {
 package protocol RehearsalHost<Backup> {
     associatedtype Backup: RecoveryBackup
 
+    /// Whether the group itself has confirmed that none of the rehearsed cells is removed.
+    var hasCheckedRemovals: Bool { get }
+
     func makeRehearsal(of backup: Backup) throws -> any RehearsalMachine
     /// Nil unless a node of the cell runs on this machine.
     func presentBackup(of backup: Backup) throws -> PresentBackup?

@@ -54,13 +54,32 @@ package final class GroupRehearsal<Host: RehearsalHost> {
                 failed.append(backup.cell)
                 continue
             }
-            console.say("The rehearsal has passed.")
-            host.recordRehearsal(of: backup)
+            conclude(backup)
         }
         guard failed.isEmpty else {
             throw RecoveryFailure("the rehearsal of \(failed.joined(separator: ", ")) has failed")
         }
         return plan
+    }
+
+    private func conclude(_ backup: Host.Backup) {
+        guard !mayBeRemoved(backup.cell) else {
+            return console.say(
+                "The rehearsal of \(backup.cell) is inconclusive. The backup restores, but nothing here shows whether the "
+                    + "cell was removed later, and a removed cell cannot be recovered. To check that, rehearse on a machine "
+                    + "of the running group, or rehearse the group's bucket."
+            )
+        }
+        console.say("The rehearsal has passed.")
+        host.recordRehearsal(of: backup)
+    }
+
+    /// The first cell cannot be removed. Of its backups, only a bucket learns of later removals.
+    private func mayBeRemoved(_ cell: String) -> Bool {
+        guard cell != selection.first, !host.hasCheckedRemovals else { return false }
+        let index: Int? = selection.chosen.firstIndex(of: selection.first)
+        let first: Host.Backup? = index.map { selection.backups[$0] } ?? selection.unchosenFirst
+        return first?.medium.repository == nil
     }
 
     /// Without a record, only the store of the first cell is sure to know whose enrollment that cell would refuse.
