@@ -2,6 +2,7 @@ import AWSWire
 import Delivery
 import EventModel
 import MemoryPorts
+import Queues
 import Router
 import SansIO
 import Testing
@@ -52,6 +53,24 @@ import Testing
         scene.wait(600)
         #expect(try scene.summary() == [] && scene.noticeTypes() == [])
         #expect(scene.scene.router.pausedDeliveries == [scene.scene.bus(): 2])
+    }
+
+    /// Deleting a subscription deletes its rule, and then the webhook and the role that the waiting events need.
+    @Test(arguments: ["NO_RESOURCE", "FAILED_TO_ASSUME_ROLE"])
+    func theLettersOfADeletedRuleNameTheDeletion(code: String) throws {
+        let letters: JSONObject = ["Arn": .string(scene.scene.createQueue("dead"))]
+        scene.route("r", to: HealthScene.hook, ["DeadLetterConfig": .object(letters)])
+        try tag("true")
+        scene.put(2)
+        scene.wait(5)
+        scene.script.always(.failed(DeliveryFailure(code: code, message: "It is gone.", isRetryable: false)))
+        try scene.call("events:RemoveTargets", "'Rule':'r','Ids':['t0']")
+        try scene.call("events:DeleteRule", "'Name':'r'")
+        scene.wait(30)
+        let found = scene.scene.drain("dead")
+        let reason = "The rule r was deleted during a pause, before this event was delivered. It is gone."
+        #expect(found.map { $0.attribute("ERROR_CODE") } == ["NO_RESOURCE", "NO_RESOURCE"])
+        #expect(found.map { $0.attribute("ERROR_MESSAGE") } == [reason, reason])
     }
 
     @Test func aValueWithoutEffectIsRefused() {

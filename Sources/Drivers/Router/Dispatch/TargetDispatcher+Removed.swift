@@ -1,5 +1,6 @@
 import Delivery
 import EventModel
+import RetryControl
 
 /// Whoever removes a target wants no more calls to it. Its retries become letters, and its first attempts may finish.
 extension TargetDispatcher {
@@ -11,9 +12,13 @@ extension TargetDispatcher {
             let text: String = "The subscriber was deleted before this event was delivered."
             return report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))
         }
-        guard retired.contains(kind.target.revision.target.key), attempts.contains(where: { $0.attempts > 0 }),
-            endsRetries(of: kind.target)
-        else { return transform(attempts, for: kind, report: report) }
+        guard retired.contains(kind.target.revision.target.key) else {
+            return transform(attempts, for: kind, report: report)
+        }
+        let explained: ([DeliveryResult]) -> Void = namingDeletion(ofPausedRuleOf: kind.target, report)
+        guard attempts.contains(where: { $0.attempts > 0 }), endsRetries(of: kind.target) else {
+            return transform(attempts, for: kind, report: explained)
+        }
         let first: [Int] = attempts.indices.filter { attempts[$0].attempts == 0 }
         let failure: DeliveryFailure = .permanent(
             "NO_RESOURCE",
@@ -22,7 +27,32 @@ extension TargetDispatcher {
         report(attempts.indices.filter { attempts[$0].attempts > 0 }.map { DeliveryResult($0, .failed(failure)) })
         guard !first.isEmpty else { return }
         transform(first.map { attempts[$0] }, for: kind) { results in
-            report(results.map { DeliveryResult(first[$0.index], $0.outcome) })
+            explained(results.map { DeliveryResult(first[$0.index], $0.outcome) })
+        }
+    }
+
+    /// Deleting a paused rule releases its events, but its webhook and its role are often deleted with it, as for a subscription.
+    /// The letters then name the deletion of the rule, because nothing was wrong with the target.
+    private func namingDeletion(ofPausedRuleOf target: RuleTarget, _ report: @escaping ([DeliveryResult]) -> Void)
+        -> ([DeliveryResult]) -> Void
+    {
+        let own: TargetRevision = target.revision
+        guard target.keyedBus != nil, context.catalog.state.rule(own.rule, on: own.bus) == nil,
+            keyPauses.protects(target, within: target.retryPolicy.maximumEventAge)
+        else { return report }
+        let opening: String = "The rule \(own.rule) was deleted during a pause, before this event was delivered. "
+        let codes: [String] = ["NO_RESOURCE", "NO_PERMISSIONS", "FAILED_TO_ASSUME_ROLE"]
+        return { results in
+            report(
+                results.map { result in
+                    guard case .failed(var failure) = result.outcome, !failure.isRetryable, !failure.isDenial,
+                        codes.contains(failure.code)
+                    else { return result }
+                    failure.code = "NO_RESOURCE"
+                    failure.message = failure.message.prefixed(by: opening)
+                    return DeliveryResult(result.index, .failed(failure))
+                }
+            )
         }
     }
 
