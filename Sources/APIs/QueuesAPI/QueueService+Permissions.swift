@@ -48,7 +48,7 @@ extension QueueService {
     private func removePermission(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let queue = try request.queue
         let label = try QueueInput(request.call.input).required("Label")
-        try editPolicy(of: queue, reply) { (policy) throws(AWSError) in
+        try editPolicy(of: queue, usesReserve: true, reply) { (policy) throws(AWSError) in
             guard policy.contains(label) else {
                 let reason = policy.statements.isEmpty ? "can't find label." : "can't find label on existing policy."
                 throw QueueInput.invalid(label, "Label", reason)
@@ -60,13 +60,14 @@ extension QueueService {
     /// Edits the policy of a queue after all earlier changes. What fails now fails without a change.
     private func editPolicy(
         of queue: Queue,
+        usesReserve: Bool = false,
         _ reply: @escaping Respond,
         _ edit: @escaping (inout QueuePolicyText) throws(AWSError) -> Void
     ) throws(AWSError) {
         var attempt = try QueuePolicyText(queue.attributes.policy, of: queue.key)
         try edit(&attempt)
         var refusal: AWSError?
-        driver.updatePolicy(of: queue.key) { present in
+        driver.updatePolicy(of: queue.key, usesReserve: usesReserve) { present in
             do throws(AWSError) {
                 var policy: QueuePolicyText = try QueuePolicyText(present, of: queue.key)
                 try edit(&policy)

@@ -36,7 +36,7 @@ extension KeyRing {
 
     /// Ends the binding of a deleted resource. What it leaves behind stays readable, and erasable, under its customer key.
     package func release(_ resource: KeyedResource, completion: @escaping StoreCompletion<Void>) {
-        change(resource.account, completion) { [self] () throws(StoreError) in
+        change(resource.account, usesReserve: true, completion) { [self] () throws(StoreError) in
             Self.inOrder(byResource[resource]).compactMap { row -> Edit? in
                 guard var record = table[row], record.releaseDay == nil else { return nil }
                 (record.isCurrent, record.releaseDay) = (false, today)
@@ -51,7 +51,7 @@ extension KeyRing {
         let next: StoreCompletion<Void> = { [self] result in
             if case .success = result { erase(key: key, completion: completion) } else { completion(result) }
         }
-        change(account, next) { [self] () throws(StoreError) in
+        change(account, usesReserve: true, next) { [self] () throws(StoreError) in
             Self.inOrder(byCustomerKey[key]?.filter { $0.account == account }).prefix(Self.rowsPerWrite).map {
                 row -> Edit in
                 var record = table[row]
@@ -85,6 +85,7 @@ extension KeyRing {
 
     private func change(
         _ account: AccountID,
+        usesReserve: Bool = false,
         _ completion: @escaping StoreCompletion<Void>,
         edits: @escaping () throws(StoreError) -> [Edit]
     ) {
@@ -100,6 +101,7 @@ extension KeyRing {
                 return end { completion(.failure(error)) }
             }
             guard !writes.isEmpty else { return end { completion(.success(())) } }
+            for index in writes.indices { writes[index].change.usesReserve = usesReserve }
             storage.commit(writes, of: account) { result in end { completion(result.mapError(Self.storeError)) } }
         }
     }

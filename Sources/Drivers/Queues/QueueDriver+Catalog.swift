@@ -80,10 +80,11 @@ extension QueueDriver {
     /// Changes the policy of a queue, as it is after all earlier changes; nil stands for none.
     public func updatePolicy(
         of key: QueueKey,
+        usesReserve: Bool = false,
         _ edit: @escaping (String?) -> String?,
         completion: @escaping (Result<Void, QueueFault>) -> Void
     ) {
-        modify(key, completion) { [self] queue in
+        modify(key, usesReserve: usesReserve, completion) { [self] queue in
             let policy: String? = edit(queue.attributes.policy)
             guard !policy.hasSameTexts(as: queue.attributes.policy) else { return }
             queue.attributes["Policy"] = policy

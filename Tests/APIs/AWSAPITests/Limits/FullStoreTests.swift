@@ -39,7 +39,10 @@ import Testing
         scene.root("events:PutPermission", "'EventBusName':'b',\(grant),'Action':'events:PutEvents'")
         scene.root("iam:CreateUser", "'UserName':'bob'")
         scene.root("iam:PutUserPolicy", "'UserName':'bob','PolicyName':'p','PolicyDocument':\(policy)")
+        let label = "'QueueUrl':'dead','Label':'l'"
+        scene.root("sqs:AddPermission", "\(label),'AWSAccountIds':['444455556666'],'Actions':['SendMessage']")
         scene.api.store.faults.isFull = true
+        scene.root("sqs:RemovePermission", label)
         scene.root("lambda:DeleteAlias", "\(function),'Name':'live'")
         scene.root("lambda:DeleteFunction", "\(function),'Qualifier':'1'")
         scene.root("lambda:DeleteFunctionConcurrency", function)
