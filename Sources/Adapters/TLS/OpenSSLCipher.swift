@@ -11,19 +11,40 @@ public struct OpenSSLCipher: CipherPort {
 
     /// HKDF (RFC 5869) without a salt, with `context` as its info.
     public func derive(from key: [UInt8], context: [UInt8]) -> [UInt8]? {
-        guard let state = EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, nil) else { return nil }
-        defer { EVP_PKEY_CTX_free(state) }
-        var count = CipherSize.key
-        var derived = [UInt8](repeating: 0, count: count)
-        guard EVP_PKEY_derive_init(state) == 1, EVP_PKEY_CTX_set_hkdf_md(state, EVP_sha256()) == 1,
-            EVP_PKEY_CTX_set1_hkdf_key(state, key, Int32(key.count)) == 1,
-            context.isEmpty || EVP_PKEY_CTX_add1_hkdf_info(state, context, Int32(context.count)) == 1,
-            EVP_PKEY_derive(state, &derived, &count) == 1
-        else {
+        let algorithm: OpaquePointer? = EVP_KDF_fetch(nil, "HKDF", nil)
+        defer { EVP_KDF_free(algorithm) }
+        guard let state = EVP_KDF_CTX_new(algorithm) else {
+            ERR_clear_error()
+            return nil
+        }
+        defer { EVP_KDF_CTX_free(state) }
+        var derived = [UInt8](repeating: 0, count: CipherSize.key)
+        let status: Int32 = key.withUnsafeBytes { key in
+            context.withUnsafeBytes { context in
+                // OpenSSL only reads the parameters, and keeps the addresses of their names.
+                let parameters: [OSSL_PARAM] = [
+                    OSSL_PARAM_construct_utf8_string(Self.text("digest"), Self.text("SHA256"), 0),
+                    Self.parameter("key", key),
+                    context.isEmpty ? OSSL_PARAM_construct_end() : Self.parameter("info", context),
+                    OSSL_PARAM_construct_end(),
+                ]
+                return EVP_KDF_derive(state, &derived, CipherSize.key, parameters)
+            }
+        }
+        guard status == 1 else {
             ERR_clear_error()
             return nil
         }
         return derived
+    }
+
+    private static func parameter(_ name: StaticString, _ bytes: UnsafeRawBufferPointer) -> OSSL_PARAM {
+        OSSL_PARAM_construct_octet_string(text(name), UnsafeMutableRawPointer(mutating: bytes.baseAddress), bytes.count)
+    }
+
+    /// A literal as a C string, which stays valid.
+    private static func text(_ literal: StaticString) -> UnsafeMutablePointer<CChar> {
+        UnsafeMutableRawPointer(mutating: literal.utf8Start).assumingMemoryBound(to: CChar.self)
     }
 
     /// Computes the key schedule.
