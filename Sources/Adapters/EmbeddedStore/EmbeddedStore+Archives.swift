@@ -6,42 +6,47 @@ import StorePorts
 /// A write comes to the RocksDB thread only when its events are compressed. So whatever is requested after it passes through the
 /// other thread as well, as long as there are such writes.
 extension EmbeddedStore {
+    /// The RocksDB thread compresses a write up to this size itself, in about a millisecond, if a caller waits for it.
+    static let directArchiveBytes: Int = 512 << 10
+
     /// Adds events to an archive, and finishes or settles the deliveries that brought them.
     public func archive(_ write: ArchiveWrite, completion: @escaping StoreCompletion<Void>) {
         guard phase == .open else { return refuse(completion) }
         let first = takeSequences(write.events.count)
         if let unreserved { return later { completion(.failure(unreserved)) } }
+        let compress: @Sendable () throws(StoreError) -> [PackedBlock] = { () throws(StoreError) in
+            try PackedBlock.blocks(of: write, firstSequence: first)
+        }
+        var rest = write
+        rest.events = []
+        let bytes: Int = write.events.reduce(0) { $0 + $1.envelopeBytes }
+        if write.durable, unpacked == 0, bytes <= Self.directArchiveBytes {
+            return archive(rest, bytes: bytes, blocks: compress, completion: completion)
+        }
         unpacked += 1
-        pack(
-            { () throws(StoreError) in
-                var blocks: [PackedBlock] = []
-                for block in ArchiveBlock.blocks(of: write.events, firstSequence: first) {
-                    var packed = try PackedBlock(block)
-                    try packed.encrypt(for: write)
-                    blocks.append(packed)
-                }
-                return blocks
-            },
-            completion: { [unowned self] result in
-                unpacked -= 1
-                switch result {
-                case .failure(let error): completion(.failure(error))
-                case .success(let blocks):
-                    var rest = write
-                    rest.events = []
-                    archive(rest, blocks, completion: completion)
-                }
+        pack(compress) { [unowned self, rest] result in
+            unpacked -= 1
+            switch result {
+            case .failure(let error): completion(.failure(error))
+            case .success(let blocks):
+                let bytes: Int = blocks.reduce(0) { $0 + $1.row.count }
+                archive(rest, bytes: bytes, blocks: { () throws(StoreError) in blocks }, completion: completion)
             }
-        )
+        }
     }
 
-    private func archive(_ write: ArchiveWrite, _ blocks: [PackedBlock], completion: @escaping StoreCompletion<Void>) {
+    private func archive(
+        _ write: ArchiveWrite,
+        bytes: Int,
+        blocks: @escaping @Sendable () throws(StoreError) -> [PackedBlock],
+        completion: @escaping StoreCompletion<Void>
+    ) {
         enqueue(
             write.durable ? .whenSynchronised : .inSendOrder,
             isUrgent: write.durable,
             at: .archive(write.archive),
-            bytes: blocks.reduce(0) { $0 + $1.row.count },
-            { engine throws(StoreError) in try engine.archive(write, blocks) },
+            bytes: bytes,
+            { engine throws(StoreError) in try engine.archive(write, try blocks()) },
             completion: { [unowned self] result in
                 if case .success = result { settle(write.settling) }
                 completion(result)
@@ -50,6 +55,8 @@ extension EmbeddedStore {
     }
 
     /// Reads the events of an archive whose time is in a period.
+    ///
+    /// Neither thread waits for the end of the shard's turn, so a reader can work on one page while they prepare the next.
     public func archived(
         _ reading: ArchiveReading,
         within reservation: ReadReservation,
@@ -60,14 +67,20 @@ extension EmbeddedStore {
         follow(
             reading.archive,
             bytes: Self.readBytes(limit: 1 << 20, bytes: UInt64(clamping: reading.bytes)),
-            { engine throws(StoreError) in try engine.archived(reading) },
+            { [packing] engine throws(StoreError) -> PageExpansion in
+                let expansion: PageExpansion = PageExpansion(try engine.archived(reading), for: reading)
+                packing.add { _ = expansion.page() }
+                return expansion
+            },
             completion: { [unowned self] result in
                 switch result {
                 case .failure(let error): completion(.failure(error))
-                case .success(let page): pack({ () throws(StoreError) in page.expand(reading) }, completion: completion)
+                case .success(let expansion):
+                    pack({ () throws(StoreError) in expansion.page() }, completion: completion)
                 }
             }
         )
+        queue.kick()
     }
 
     /// The days of an archive that have events.
@@ -133,20 +146,5 @@ extension EmbeddedStore {
             do throws(StoreError) { slot.succeed(try work()) } catch { slot.fail(error) }
             gate.post(operation: number)
         }
-    }
-}
-
-extension PackedPage {
-    /// The events of the page that are in the period.
-    func expand(_ reading: ArchiveReading) -> ArchivePage {
-        var page = ArchivePage(events: [], cursor: cursor, damage: damage)
-        for (place, row) in blocks {
-            guard let events = PackedBlock.events(of: row, at: place, for: reading) else {
-                page.damage.append(ArchiveWalk.report(reading.archive, from: place.minute, to: place.minute))
-                continue
-            }
-            page.events += events.filter { reading.from <= $0.time && $0.time < reading.before }
-        }
-        return page
     }
 }

@@ -161,12 +161,26 @@ struct ArchiveStorageTests {
         for archive: UInt64 in [6, 8] { #expect(try test.archived(.all(archive)).events.count == 9) }
     }
 
+    /// The RocksDB thread compresses small writes itself, and another thread the large ones.
+    @Test func smallAndLargeWritesKeepTheirOrder() throws {
+        let test = try StoreUnderTest()
+        let sizes = [100, EmbeddedStore.directArchiveBytes + 1, 100, EmbeddedStore.directArchiveBytes, 100]
+        let events = sizes.enumerated().map { ArchivedEvent(time: .at(Int64($0)), envelope: noise($0, $1)) }
+        var completed: [Int] = []
+        for (number, event) in events.enumerated() {
+            test.store.archive(Self.write(1, [event])) { if case .success = $0 { completed.append(number) } }
+        }
+        #expect(try test.archived(.all(7)).events == events)
+        try test.reopen()
+        #expect(completed == Array(events.indices))
+    }
+
     /// What was requested before the store closes is written.
     @Test func closingWritesWhatIsBeingCompressed() throws {
         let test = try StoreUnderTest()
         var outcomes: [Bool] = []
         for minute in 0..<20 {
-            let events = (0..<100).map { ArchivedEvent.sample($0, minute: Int64(minute), byteCount: 3000) }
+            let events = (0..<100).map { ArchivedEvent.sample($0, minute: Int64(minute), byteCount: 6000) }
             test.store.archive(Self.write(1, events)) { outcomes.append((try? $0.get()) != nil) }
         }
         try test.reopen()

@@ -54,7 +54,18 @@ struct PackedBlock: Sendable {
         (minute, sequence, row) = (place.minute, place.sequence, Array(stored))
     }
 
-    mutating func encrypt(for write: ArchiveWrite) throws(StoreError) {
+    /// Compresses and encrypts the events of a write.
+    static func blocks(of write: ArchiveWrite, firstSequence: UInt64) throws(StoreError) -> [PackedBlock] {
+        var blocks: [PackedBlock] = []
+        for block in ArchiveBlock.blocks(of: write.events, firstSequence: firstSequence) {
+            var packed = try PackedBlock(block)
+            try packed.encrypt(for: write)
+            blocks.append(packed)
+        }
+        return blocks
+    }
+
+    private mutating func encrypt(for write: ArchiveWrite) throws(StoreError) {
         guard let cipher = write.cipher else { return }
         let context = ArchiveCursor(minute: minute, day: write.day, sequence: sequence).context(in: write.archive)
         let body = try cipher.encrypt(Array(row[Self.headBytes...]), context: context)
@@ -70,7 +81,7 @@ struct PackedBlock: Sendable {
         }
         do {
             let body = try cipher.decrypt(Array(row[headBytes...]), context: place.context(in: reading.archive))
-            return events(of: [version] + Array(row[1..<headBytes]) + body)
+            return events(head: row[1..<headBytes], packed: body[...])
         } catch {
             return error == .erased ? [] : nil
         }
@@ -99,34 +110,46 @@ struct PackedBlock: Sendable {
 
     /// The events of a row; nil for a damaged one.
     static func events(of row: [UInt8]) -> [ArchivedEvent]? {
-        row.withUnsafeBytes { bytes in
-            var reader = RawReader(bytes)
-            guard reader.take(UInt8.self) == version, let count = reader.take(UInt32.self),
-                reader.take(UInt32.self) != nil, let size = reader.take(UInt32.self), size < 1 << 30,
-                let packed = reader.take(count: reader.remaining)
-            else { return nil }
-            let plain = [UInt8](unsafeUninitializedCapacity: Int(size)) { buffer, filled in
-                let found = ZSTD_decompress(buffer.baseAddress, buffer.count, packed.baseAddress, packed.count)
-                filled = ZSTD_isError(found) == 0 ? min(found, buffer.count) : 0
-            }
-            guard plain.count == size else { return nil }
-            return plain.withUnsafeBytes { events(count: Int(count), in: $0) }
-        }
+        guard row.count >= headBytes, row[0] == version else { return nil }
+        return events(head: row[1..<headBytes], packed: row[headBytes...])
     }
 
-    private static func events(count: Int, in plain: UnsafeRawBufferPointer) -> [ArchivedEvent]? {
-        guard count * eventBytes <= plain.count else { return nil }
-        var times = RawReader(plain)
-        var sizes = RawReader(UnsafeRawBufferPointer(rebasing: plain[(count * 8)...]))
-        var envelopes = RawReader(UnsafeRawBufferPointer(rebasing: plain[(count * eventBytes)...]))
-        var events: [ArchivedEvent] = []
-        events.reserveCapacity(count)
-        for _ in 0..<count {
-            guard let time = times.take(Int64.self), let size = sizes.take(UInt32.self),
-                let envelope = envelopes.take(count: Int(size))
+    /// `head` has the three numbers behind the version.
+    private static func events(head: ArraySlice<UInt8>, packed: ArraySlice<UInt8>) -> [ArchivedEvent]? {
+        let numbers: (count: Int, size: Int)? = head.withUnsafeBytes { bytes in
+            var reader = RawReader(bytes)
+            guard let count = reader.take(UInt32.self), reader.take(UInt32.self) != nil,
+                let size = reader.take(UInt32.self), size < 1 << 30
             else { return nil }
-            events.append(ArchivedEvent(time: Timestamp(milliseconds: time), envelope: Array(envelope)))
+            return (Int(count), Int(size))
         }
-        return envelopes.remaining == 0 ? events : nil
+        guard let (count, size) = numbers else { return nil }
+        let plain = [UInt8](unsafeUninitializedCapacity: size) { buffer, filled in
+            let (output, capacity): (UnsafeMutablePointer<UInt8>?, Int) = (buffer.baseAddress, buffer.count)
+            let found: Int = packed.withUnsafeBytes { ZSTD_decompress(output, capacity, $0.baseAddress, $0.count) }
+            filled = ZSTD_isError(found) == 0 ? min(found, capacity) : 0
+        }
+        return plain.count == size ? events(count: count, in: plain) : nil
+    }
+
+    /// The events share the expanded block, so that one which a reader leaves out is never copied.
+    private static func events(count: Int, in plain: [UInt8]) -> [ArchivedEvent]? {
+        guard count * eventBytes <= plain.count else { return nil }
+        return plain.withUnsafeBytes { bytes in
+            var times = RawReader(bytes)
+            var sizes = RawReader(UnsafeRawBufferPointer(rebasing: bytes[(count * 8)...]))
+            var start: Int = count * eventBytes
+            var events: [ArchivedEvent] = []
+            events.reserveCapacity(count)
+            for _ in 0..<count {
+                guard let time = times.take(Int64.self), let size = sizes.take(UInt32.self),
+                    Int(size) <= bytes.count - start
+                else { return nil }
+                let range: Range<Int> = start..<start + Int(size)
+                events.append(ArchivedEvent(time: Timestamp(milliseconds: time), bytes: plain, in: range))
+                start = range.upperBound
+            }
+            return start == bytes.count ? events : nil
+        }
     }
 }

@@ -56,11 +56,12 @@ struct ArchiveEndpoints {
 
     private static func lines(_ page: ArchivePage) -> [UInt8] {
         var body: [UInt8] = []
-        body.reserveCapacity(page.events.reduce(0) { $0 + $1.envelope.count + 1 })
+        body.reserveCapacity(page.events.reduce(0) { $0 + $1.envelopeBytes + 1 })
         for event in page.events {
             // Outside of strings, which have none, the end of a line is only white space.
-            let hasLines = event.envelope.contains { $0 == 0x0A || $0 == 0x0D }
-            body += hasLines ? event.envelope.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 } : event.envelope
+            let envelope: [UInt8] = event.envelope
+            let hasLines = envelope.contains { $0 == 0x0A || $0 == 0x0D }
+            body += hasLines ? envelope.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 } : envelope
             body.append(0x0A)
         }
         return body

@@ -21,7 +21,7 @@ struct ReplayPlace {
     var index = 0
 
     fileprivate init(beginning page: ArchivePage) {
-        let bytes = page.events.reduce(0) { $0 + $1.envelope.count }
+        let bytes = page.events.reduce(0) { $0 + $1.envelopeBytes }
         mark = [UInt64(page.events.count), UInt64(bytes), Fingerprint.of((page.cursor?.description ?? "").utf8)]
     }
 }

@@ -94,7 +94,7 @@ final class ReplayPutter {
         while part.end < events.count, left > 0, !batch.isRunningLow, steps <= WorkBudget.lowMark {
             let event = events[part.end]
             // Beside live events, the work for many small events counts more than their bytes.
-            left -= max(event.envelope.count + 64, isBusy ? 1_024 : 0)
+            left -= max(event.envelopeBytes + 64, isBusy ? 1_024 : 0)
             if isWanted(event, steps: &steps) {
                 if let pacer, pacer.nextPermission(now: batch.now) > batch.now {
                     part.wait = pacer.nextPermission(now: batch.now) - batch.now
@@ -190,8 +190,9 @@ final class ReplayPutter {
         into batch: inout IntakeBatch,
         _ part: inout ReplayPart
     ) {
+        let envelope: [UInt8] = event.envelope
         if let initiator = request.initiator {
-            let caused: CausedEvents = CausedEvents(envelope: event.envelope, isFromRule: false)
+            let caused: CausedEvents = CausedEvents(envelope: envelope, isFromRule: false)
             let bus: PolicyResource = request.destination(in: router.resources)
             if let text = initiator.denial(of: caused, on: bus, by: router.decider, work: path.work) {
                 return part.refuse(.refusal(text))
@@ -202,15 +203,15 @@ final class ReplayPutter {
                 part.failure = "The bus has moved to another cell, where rules can be neither chosen nor counted."
                 return
             }
-            if let failure = router.intake.rules.guardrailFailure(of: path, envelope: event.envelope) {
+            if let failure = router.intake.rules.guardrailFailure(of: path, envelope: envelope) {
                 return part.refuse(failure)
             }
-            part.entries.append(forwarding.entry(for: rewriting.bytes(event.envelope, after: [])))
+            part.entries.append(forwarding.entry(for: rewriting.bytes(envelope, after: [])))
             part.counts.events += 1
             return
         }
         let head = Self.head
-        let arriving = ArrivingEvent(bytes: rewriting.bytes(event.envelope, after: head), start: head.count)
+        let arriving = ArrivingEvent(bytes: rewriting.bytes(envelope, after: head), start: head.count)
         let verdict =
             request.isDryRun
             ? foresee(arriving, by: path, &part.counts) : router.intake.take(arriving, by: path, into: &batch)
