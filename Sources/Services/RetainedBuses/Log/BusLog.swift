@@ -103,8 +103,8 @@ package final class BusLog {
         archive.read(start..<end, bytes: bytes, for: .account(reader)) { result in
             completion(
                 result.map { records in
-                    let run = records.enumerated().prefix { $1.sequence == records[0].sequence + UInt64($0) }
-                    return page(run.map(\.element.event))
+                    let gap: Int? = records.indices.first { records[$0].sequence != records[0].sequence + UInt64($0) }
+                    return page(records[..<(gap ?? records.count)].map { $0.event })
                 }
             )
         }

@@ -26,7 +26,7 @@ package final class BusReaders: OwnerFeed {
 
     /// Adds its tables to the router's services.
     package init(_ router: EventRouter, buses: RetainedBusCatalog) {
-        let past: PastReads = PastReads()
+        let past = PastReads(router.context.clock)
         access = ReaderAccess(buses: buses, context: router.context)
         roster = ReaderRoster(router.context)
         requests = FeedRequests(roster, access: access, past: past)

@@ -198,8 +198,8 @@ final class FeedScanner {
     private func load(_ scan: Scan, _ reader: Reader, from sequence: UInt64, of log: BusLog) {
         let account: AccountID = scan.read.link.subscriber.account
         past.run(for: account) { [weak self] release in
-            guard self != nil, !scan.isOver else { return release() }
-            log.read(from: sequence, bytes: reader.chunkBytes, for: account) { [weak self] result in
+            guard let past = self?.past, !scan.isOver else { return release() }
+            past.read(log, from: sequence, bytes: reader.chunkBytes, for: account) { [weak self] result in
                 guard let self, !scan.isOver else { return release() }
                 scan.release = release
                 switch result {

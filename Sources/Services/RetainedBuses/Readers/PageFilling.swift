@@ -90,6 +90,8 @@ struct PageFilling {
 
     /// A pattern that only asks for absence would match the Base64 of other data.
     static func hasJSON(_ event: RetainedEvent) -> Bool {
+        // Base64 is a string, so its quote stands before the last brace of the document.
+        guard event.stored.count > 1, event.stored[event.stored.count - 2] == UInt8(ascii: "\"") else { return true }
         guard let document = event.document else { return false }
         return document.data.first != UInt8(ascii: "\"")
             || document[.contentType].map(RetainedDocument.isJSON(contentType:)) == true
