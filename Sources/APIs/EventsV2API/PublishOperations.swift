@@ -37,9 +37,11 @@ struct PublishOperations {
 
     /// The pipeline has asked about the first entry. As on a classic bus, one refusal refuses the whole call.
     private static func authorizeFurtherEntries(of request: Publishing, action: String) throws(AWSError) {
+        let entries: [PublishRequest.Entry] = request.fields.entries
+        let changes: [Int] = entries.indices.filter { $0 == 0 || !entries[$0].hasConditions(of: entries[$0 - 1]) }
         var asked: Set<[TextKey]> = []
-        for entry in request.fields.entries {
-            let conditions: ConditionValues = entry.conditions
+        for index in changes where changes.count > 1 {
+            let conditions: ConditionValues = entries[index].conditions
             let signature: [TextKey] = conditions.flatMap { [$0.key] + $0.values }.map { TextKey($0) }
             guard asked.insert(signature).inserted, asked.count > 1 else { continue }
             try request.access.require(action, on: request.resource, conditions: conditions)

@@ -96,6 +96,17 @@ extension PublishRequest.Entry {
         }
     }
 
+    /// Whether its ``conditions`` are certainly those of another entry.
+    func hasConditions(of other: Self) -> Bool {
+        switch (content, other.content) {
+        case (.classic(let own), .classic(let other)):
+            TextKey(own.source) == TextKey(other.source) && TextKey(own.detailType) == TextKey(other.detailType)
+        case (.raw(_, let type, let metadata), .raw(_, let otherType, let otherMetadata)):
+            TextKey(type) == TextKey(otherType) && metadata.members.isEmpty && otherMetadata.members.isEmpty
+        default: false
+        }
+    }
+
     /// How policies see the entry.
     var conditions: ConditionValues {
         let direct: ConditionValues = [("events:eventBusInvocation", ["false"])]

@@ -4,6 +4,7 @@ import Delivery
 import EventModel
 import EventPattern
 import Queues
+import RetainedModel
 import RuleCatalog
 import SansIO
 import StorePorts
@@ -170,24 +171,35 @@ extension EventHistory {
         }
     }
 
-    /// Notes that a subscriber has read an event of a retained bus. It stands in the place of the bus, so that only its own account
-    /// sees the story. Nothing of the event is recorded.
-    package func note(read attempt: DeliveryAttempt, by subscriber: String, from bus: String) {
-        guard let start = StoredEvent.Head(of: attempt.event)?.end else { return }
-        room(in: events, for: .events)
-        let (place, sender): (Int, Int) = (events.number(of: subscriber), events.number(of: bus))
-        events.begin(.event)
-        events.put(fixed: HistoryKey.fingerprint(of: attempt.event, from: start))
-        events.put(0)
-        events.put(attempt.acceptedAt)
-        events.put(UInt64(place))
-        events.put(UInt64(sender))
-        events.put(1)
-        events.put(attempt.ref.target)
-        events.put(signed: Int64(bitPattern: attempt.ref.event &- events.lastSequence))
-        events.lastSequence = attempt.ref.event
-        events.put(rest: UnsafeRawBufferPointer(start: nil, count: 0))
-        events.end()
+    /// Notes that a subscriber has read events of a retained bus. It stands in the place of the bus, so that only its own account
+    /// sees their stories. Nothing of an event is recorded.
+    package func note(
+        read attempts: [DeliveryAttempt],
+        _ documents: [RetainedDocument?],
+        by subscriber: String,
+        from bus: String
+    ) {
+        var names: (block: Int, place: Int, sender: Int) = (-1, 0, 0)
+        for index in attempts.indices where attempts[index].source == .log {
+            guard let id = documents[index]?[.eventID] else { continue }
+            let ref: DeliveryRef = attempts[index].ref
+            room(in: events, for: .events)
+            if names.block != events.block {
+                names = (events.block, events.number(of: subscriber), events.number(of: bus))
+            }
+            events.begin(.event)
+            events.put(fixed: HistoryKey.fingerprint(id))
+            events.put(0)
+            events.put(attempts[index].acceptedAt)
+            events.put(UInt64(names.place))
+            events.put(UInt64(names.sender))
+            events.put(1)
+            events.put(ref.target)
+            events.put(signed: Int64(bitPattern: ref.event &- events.lastSequence))
+            events.lastSequence = ref.event
+            events.put(rest: UnsafeRawBufferPointer(start: nil, count: 0))
+            events.end()
+        }
     }
 
     /// Notes which id an event from another region has here. `former` is the number of the id that it had there.

@@ -9,12 +9,19 @@ package struct RetainedARN<Kind: RetainedKind>: Hashable, Comparable, Sendable, 
     package let account: AccountID
     package let name: String
     package let id: String
+    /// Stored, because the policy of a bus is asked for each page of events.
+    package let description: String
 
     private static var idCharacters: [UInt8] { Array("abcdefghijklmnopqrstuvwxyz0123456789".utf8) }
     private static var idLength: Int { 25 }
 
+    private static func isIDCharacter(_ byte: UInt8) -> Bool {
+        (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte) || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+    }
+
     package init(region: String, account: AccountID, name: String, id: String) {
         (self.region, self.account, self.name, self.id) = (region, account, name, id)
+        description = Self.arn(region: region, account: account, name: name, id: id).description
     }
 
     /// The address of a new resource.
@@ -32,7 +39,7 @@ package struct RetainedARN<Kind: RetainedKind>: Hashable, Comparable, Sendable, 
         else { return nil }
         let parts: [Substring] = arn.resource.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 3, parts[0] == Kind.type, !parts[1].isEmpty, parts[2].utf8.count == Self.idLength,
-            parts[2].utf8.allSatisfy(Self.idCharacters.contains)
+            parts[2].utf8.allSatisfy(Self.isIDCharacter)
         else { return nil }
         self.init(region: arn.region, account: account, name: String(parts[1]), id: String(parts[2]))
     }
@@ -42,11 +49,13 @@ package struct RetainedARN<Kind: RetainedKind>: Hashable, Comparable, Sendable, 
         self.init(arn)
     }
 
-    package var arn: ARN {
+    package var arn: ARN { Self.arn(region: region, account: account, name: name, id: id) }
+
+    private static func arn(region: String, account: AccountID, name: String, id: String) -> ARN {
         ARN(service: "events", region: region, account: "\(account)", resource: "\(Kind.type)/\(name)/\(id)")
     }
 
-    package var description: String { arn.description }
+    package func hash(into hasher: inout Hasher) { hasher.combine(description) }
 
     package static func < (left: Self, right: Self) -> Bool {
         (left.account, left.region, left.name, left.id) < (right.account, right.region, right.name, right.id)

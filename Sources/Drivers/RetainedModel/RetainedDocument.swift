@@ -8,7 +8,7 @@ import SansIO
 /// that the parts are found without reading the data.
 package struct RetainedDocument {
     /// The members of `SystemMetadata` that follow `aws:DeliveryType`.
-    package enum Field: String, CaseIterable, Sendable {
+    package enum Field: String, Sendable {
         case eventID = "aws:EventId"
         case sequenceNumber = "aws:SequenceNumber"
         case ingestionTime = "aws:IngestionTime"
@@ -20,11 +20,7 @@ package struct RetainedDocument {
         case group = "EventGroupId"
         case deduplicationID = "DeduplicationId"
 
-        private static let openings: [Field: [UInt8]] = Dictionary(
-            uniqueKeysWithValues: allCases.map { ($0, Array(",\"\($0.rawValue)\":".utf8)) }
-        )
-
-        var opening: [UInt8] { Self.openings[self, default: []] }
+        var opening: [UInt8] { Array(",\"\(rawValue)\":".utf8) }
     }
 
     private static let opening: [UInt8] = Array(#"{"SystemMetadata":"#.utf8)
@@ -35,9 +31,12 @@ package struct RetainedDocument {
 
     /// The whole document.
     package let bytes: ArraySlice<UInt8>
-    package let systemMetadata: ArraySlice<UInt8>
-    package let metadata: ArraySlice<UInt8>
-    package let data: ArraySlice<UInt8>
+    /// The indices behind the first two parts.
+    private let ends: (system: Int, metadata: Int)
+
+    package var systemMetadata: ArraySlice<UInt8> { bytes[(bytes.startIndex + Self.opening.count)..<ends.system] }
+    package var metadata: ArraySlice<UInt8> { bytes[(ends.system + Self.metadataOpening.count)..<ends.metadata] }
+    package var data: ArraySlice<UInt8> { bytes[(ends.metadata + Self.dataOpening.count)..<(bytes.endIndex - 1)] }
 
     /// Finds the parts of a document; nil if it does not have this form. The data is not validated.
     package init?(_ bytes: ArraySlice<UInt8>) {
@@ -49,10 +48,7 @@ package struct RetainedDocument {
             return (bytes.startIndex + system, bytes.startIndex + metadata)
         }
         guard let ends else { return nil }
-        self.bytes = bytes
-        systemMetadata = bytes[(bytes.startIndex + Self.opening.count)..<ends.system]
-        metadata = bytes[(ends.system + Self.metadataOpening.count)..<ends.metadata]
-        data = bytes[(ends.metadata + Self.dataOpening.count)..<(bytes.endIndex - 1)]
+        (self.bytes, self.ends) = (bytes, ends)
     }
 
     /// The document in the bytes of a ``StoredEvent``.
@@ -61,7 +57,7 @@ package struct RetainedDocument {
         self.init(stored[head.end...])
     }
 
-    package var isReplay: Bool { bytes.starts(with: Self.replayOpening) }
+    package var isReplay: Bool { bytes.withUnsafeBytes { $0.has(Self.replayOpening, at: 0) } }
 
     /// A hash of the first members, which include the event's ID.
     package var fingerprint: UInt64 { Fingerprint.of(systemMetadata.prefix(96)) }
@@ -71,21 +67,26 @@ package struct RetainedDocument {
 
     /// A member of `SystemMetadata`.
     package subscript(field: Field) -> String? {
-        let opening: [UInt8] = field.opening
-        let found: Range<Int>? = systemMetadata.withUnsafeBytes { text in
-            var offset: Int = 0
-            // Passes over one string after the other, so that no value is taken for a name.
-            while !text.has(opening, at: offset) {
-                guard let skipped = text.string(from: offset) else { return nil }
-                offset = skipped.upperBound
+        var name: String = field.rawValue
+        return name.withUTF8 { name in
+            systemMetadata.withUnsafeBytes { text in
+                var offset: Int = 0
+                // Passes over one member after the other, so that no value is taken for a name.
+                while let key = text.string(from: offset), let value = text.string(from: key.upperBound) {
+                    if key.count == name.count + 2, text.has(UnsafeRawBufferPointer(name), at: key.lowerBound + 1) {
+                        return Self.string(UnsafeRawBufferPointer(rebasing: text[value]))
+                    }
+                    offset = value.upperBound
+                }
+                return nil
             }
-            return text.string(from: offset + opening.count)
         }
-        guard let found else { return nil }
-        let start: Int = systemMetadata.startIndex
-        let literal: ArraySlice<UInt8> = systemMetadata[(start + found.lowerBound)..<(start + found.upperBound)]
-        guard literal.contains(UInt8(ascii: "\\")) else {
-            return String(decoding: literal.dropFirst().dropLast(), as: UTF8.self)
+    }
+
+    /// The value of a JSON string.
+    private static func string(_ literal: UnsafeRawBufferPointer) -> String? {
+        guard literal.firstOffset(of: UInt8(ascii: "\\"), from: 0) != nil else {
+            return String(decoding: UnsafeRawBufferPointer(rebasing: literal[1..<literal.count - 1]), as: UTF8.self)
         }
         guard case .success(let value) = Result(catching: { try JSONValue(parsing: Array(literal)) }) else {
             return nil
@@ -101,10 +102,19 @@ package struct RetainedDocument {
 }
 
 extension UnsafeRawBufferPointer {
-    fileprivate func has(_ word: [UInt8], at offset: Int) -> Bool {
+    func has(_ word: [UInt8], at offset: Int) -> Bool { word.withUnsafeBytes { has($0, at: offset) } }
+
+    fileprivate func has(_ word: UnsafeRawBufferPointer, at offset: Int) -> Bool {
         guard offset + word.count <= count else { return false }
-        for index in word.indices where self[offset + index] != word[index] { return false }
-        return true
+        let part: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: self[offset..<offset + word.count])
+        var index: Int = 0
+        while index + 8 <= word.count {
+            let own: UInt64 = part.loadUnaligned(fromByteOffset: index, as: UInt64.self)
+            guard own == word.loadUnaligned(fromByteOffset: index, as: UInt64.self) else { return false }
+            index += 8
+        }
+        while index < word.count, part[index] == word[index] { index += 1 }
+        return index == word.count
     }
 
     /// The offset behind an object of strings, given the comma and the name that follow it. No string can contain the brace and that
@@ -119,7 +129,7 @@ extension UnsafeRawBufferPointer {
     }
 
     /// It compares eight bytes at a time, because each copy of an event is searched.
-    private func firstOffset(of byte: UInt8, from start: Int) -> Int? {
+    fileprivate func firstOffset(of byte: UInt8, from start: Int) -> Int? {
         let ones: UInt64 = 0x0101_0101_0101_0101
         var offset: Int = start
         while offset + 8 <= count {

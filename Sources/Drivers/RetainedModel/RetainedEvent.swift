@@ -30,10 +30,14 @@ package struct RetainedEvent: Sendable, Equatable {
 
     /// The same event with `aws:DeliveryType` `REPLAY`.
     package var replayed: RetainedEvent {
-        guard let start = StoredEvent.Head(of: stored)?.end, stored[start...].starts(with: RetainedDocument.liveOpening)
+        let (live, replay): ([UInt8], [UInt8]) = (RetainedDocument.liveOpening, RetainedDocument.replayOpening)
+        guard let start = StoredEvent.Head(of: stored)?.end, stored.withUnsafeBytes({ $0.has(live, at: start) })
         else { return self }
-        var bytes: [UInt8] = stored
-        bytes.replaceSubrange(start..<start + RetainedDocument.liveOpening.count, with: RetainedDocument.replayOpening)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(stored.count - live.count + replay.count)
+        bytes += stored[..<start]
+        bytes += replay
+        bytes += stored[(start + live.count)...]
         return RetainedEvent(sequence: sequence, time: time, stored: bytes)
     }
 }
@@ -52,6 +56,8 @@ extension RetainedEvent {
         private let time: Timestamp
         /// The members from the time to the content type, as the latest event has them.
         private var shared: (publisher: AccountID, contentType: TextKey, bytes: [UInt8])?
+        /// The same for the source and the detail type.
+        private var kind: (source: TextKey, detailType: TextKey, bytes: [UInt8])?
 
         package init(time: Timestamp) { self.time = time }
 
@@ -74,10 +80,7 @@ extension RetainedEvent {
             }
             bytes.append(UInt8(ascii: "\""))
             bytes += sharedMembers(publisher, entry.contentType)
-            if let kind = entry.kind {
-                Self.append(Self.sourceOpening, kind.source, to: &bytes)
-                Self.append(Self.detailTypeOpening, kind.detailType, to: &bytes)
-            }
+            if let kind = entry.kind { bytes += kindMembers(TextKey(kind.source), TextKey(kind.detailType)) }
             if let group = entry.group { Self.append(Self.groupOpening, group, to: &bytes) }
             if let key = entry.deduplicationID { Self.append(Self.deduplicationOpening, key, to: &bytes) }
             bytes.append(UInt8(ascii: "}"))
@@ -98,6 +101,15 @@ extension RetainedEvent {
             Self.append(RetainedDocument.Field.publisher.opening, publisher.description, to: &bytes)
             Self.append(RetainedDocument.Field.contentType.opening, contentType, to: &bytes)
             shared = (publisher, TextKey(contentType), bytes)
+            return bytes
+        }
+
+        private mutating func kindMembers(_ source: TextKey, _ detailType: TextKey) -> [UInt8] {
+            if let kind, kind.source == source, kind.detailType == detailType { return kind.bytes }
+            var bytes: [UInt8] = []
+            Self.append(Self.sourceOpening, source.text, to: &bytes)
+            Self.append(Self.detailTypeOpening, detailType.text, to: &bytes)
+            kind = (source, detailType, bytes)
             return bytes
         }
 

@@ -43,6 +43,20 @@ import Testing
         #expect(document[.group] == text && document[.deduplicationID] == text && document[.source] == nil)
     }
 
+    @Test func eachEventOfAWriteHasItsOwnSourceAndDetailType() throws {
+        let kinds = [["a", "x"], ["a", "x"], ["a", "y"], ["\u{E9}", "y"], ["e\u{301}", "y"], [], ["\"", "\\"]]
+        let entries = kinds.map { kind in
+            var entry = LogScene.entry(1)
+            if !kind.isEmpty { entry.kind = (kind[0], kind[1]) }
+            return entry
+        }
+        try scene.publish(entries)
+        let documents = try scene.events().compactMap { $0.replayed.document }
+        let found = documents.map { [$0[.source], $0[.detailType]].compactMap { $0.map { Array($0.utf8) } } }
+        #expect(found == kinds.map { $0.map { Array($0.utf8) } })
+        #expect(documents.allSatisfy { $0.isReplay && Array($0.data) == Array("1".utf8) })
+    }
+
     @Test func callsShareAWriteAndReadersHearOfItAfterTheResponses() throws {
         var writes = 0
         scene.store.replicate = { _, completion in

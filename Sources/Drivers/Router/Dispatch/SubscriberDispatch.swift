@@ -38,10 +38,8 @@ final class SubscriberDispatch {
     }
 
     func start(_ attempts: [DeliveryAttempt]) {
-        for attempt in attempts where attempt.source == .log {
-            dispatcher.context.history?.note(read: attempt, by: form.subscriber, from: form.bus)
-        }
         let documents: [RetainedDocument?] = attempts.map { RetainedDocument(stored: $0.event) }
+        dispatcher.context.history?.note(read: attempts, documents, by: form.subscriber, from: form.bus)
         guard case .success(let expressions) = form.expressions, expressions.jobCount > 0 else {
             return send(attempts, documents, outcomes: [], each: 0)
         }
@@ -64,6 +62,7 @@ final class SubscriberDispatch {
     ) {
         var rest: ArraySlice<ExpressionJob.Outcome> = outcomes
         var items: [Item] = []
+        items.reserveCapacity(attempts.count)
         var failed: [DeliveryResult] = []
         for (index, attempt) in attempts.enumerated() {
             do throws(DeliveryFailure) {

@@ -189,13 +189,17 @@ import Testing
     func aDenyOfAnyEntryRefusesTheCall(key: String) {
         api.scene.deny("'Action':'events:Put*','Resource':'*','Condition':{'StringLike':{'\(key)':'*secret'}}")
         let isRaw = key.contains("Metadata")
-        let (allowed, denied) =
-            isRaw
-            ? (
-                RetainedAPIScene.raw("{}"),
-                RetainedAPIScene.raw("{}", "application/secret", ",'Metadata':{'team':'secret'}")
-            )
-            : ("{\(DenyScene.event)}", "{'Source':'secret','DetailType':'secret'}")
+        // The two entries differ only in this key.
+        func entry(_ value: String) -> String {
+            switch key {
+            case "events:source": "{'Source':'\(value)','DetailType':'t'}"
+            case "events:detail-type": "{'Source':'s','DetailType':'\(value)'}"
+            case "events:Metadata/team":
+                RetainedAPIScene.raw("{}", "application/json", ",'Metadata':{'team':'\(value)'}")
+            default: RetainedAPIScene.raw("{}", "application/\(value)")
+            }
+        }
+        let (allowed, denied) = (entry("public"), entry("secret"))
         let name = isRaw ? "PutRawEvents" : "PutEvents"
         for entries in ["\(allowed),\(allowed),\(denied)", "\(denied),\(allowed)"] {
             #expect(api.onBus(name, "'Entries':[\(entries)]", as: "b").error.contains("explicit deny"))
