@@ -71,8 +71,13 @@ public struct LetterChoice: Sendable {
 
     private static func isCode(_ code: String?, _ wanted: String) -> Bool { code?.lowercased() == wanted.lowercased() }
 
-    /// Tests all but the event.
-    func includes(_ letter: StoredLetter) -> Bool {
+    /// Tests all but the event. `names` has the ``names(of:)`` the ARNs that earlier letters had.
+    func includes(_ letter: StoredLetter, names: inout [TextKey: [String]]) -> Bool {
+        func isNamed(_ arn: String, among wanted: [String]) -> Bool {
+            let known: [String] = names[TextKey(arn)] ?? Self.names(of: arn)
+            names[TextKey(arn)] = known
+            return known.contains(where: wanted.contains)
+        }
         if let ids, !ids.contains(letter.content.id) { return false }
         if let from, letter.sentAt < from { return false }
         if let reasons,
@@ -80,8 +85,8 @@ public struct LetterChoice: Sendable {
         {
             return false
         }
-        if let targets, !Self.names(of: letter.target).contains(where: targets.contains) { return false }
-        if let rules, !Self.names(of: letter.rule).contains(where: rules.contains) { return false }
+        if let targets, !isNamed(letter.target, among: targets) { return false }
+        if let rules, !isNamed(letter.rule, among: rules) { return false }
         if let busOwner, BusAddress(arn: letter.target)?.account != busOwner { return false }
         return before.map { letter.sentAt < $0 } ?? true
     }

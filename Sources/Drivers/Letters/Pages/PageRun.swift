@@ -26,6 +26,7 @@ final class PageRun {
     private var handovers: [Handed] = []
     private var receivers: [MessageKey: AccountID] = [:]
     private var purged: [MessageKey] = []
+    private var names: [TextKey: [String]] = [:]
 
     init(
         _ request: LetterRequest,
@@ -59,7 +60,7 @@ final class PageRun {
         guard request.action == .plan || request.action == .redrive, detour == nil else {
             return take(letters[...], completion: completion)
         }
-        let chosen: [StoredLetter] = letters.compactMap { $0.1 }.filter { request.choice.includes($0) }
+        let chosen: [StoredLetter] = letters.compactMap { $0.1 }.filter { request.choice.includes($0, names: &names) }
         redrive.prepare(chosen) { [self] in take(letters[...], completion: completion) }
     }
 
@@ -82,7 +83,7 @@ final class PageRun {
                 page.cursor = key
                 continue
             }
-            if request.choice.includes(letter) {
+            if request.choice.includes(letter, names: &names) {
                 if max(page.letters.count, purged.count + handovers.count + redrive.count) >= request.limit { break }
                 if host.decider.loadingSteps > turnEnd {
                     if request.action.isChange { break }
