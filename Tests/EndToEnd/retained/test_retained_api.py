@@ -11,6 +11,10 @@ def test_calls_and_subscribers_reach_a_bus_of_another_cell(workspace):
     workspace.script("retained_two_cells.py")
 
 
+def test_messages_in_memory_outlast_a_restore_and_moves(workspace):
+    workspace.script("retained_resident.py")
+
+
 def test_a_stack_has_a_bus_and_a_subscriber(workspace):
     workspace.script("retained_stacks.py")
 
