@@ -67,7 +67,7 @@ final class PastReads {
 
     private func readAhead(_ log: BusLog, from sequence: UInt64, for account: AccountID) {
         guard lines[account]?.waitingCount == 0, log.recent(from: sequence) == nil else { return }
-        assert(ahead[account] == nil, "the reads of an account take turns")
+        assert(ahead[account] == nil, "an account has one read at a time")
         let chunk: NextChunk = NextChunk(of: log, from: sequence)
         ahead[account] = chunk
         chunk.timer = clock.schedule(after: Self.patience, for: .account(account)) { [weak self, weak chunk] in
