@@ -10,6 +10,8 @@ struct NextCommands: Sendable {
     private static let awsEndpoint: String = "aws --endpoint-url \"$AWS_ENDPOINT_URL\""
     /// The commands that a bus's owner and its subscriber suggest to each other, and that need the other's credentials.
     private static let counterparts: [[String]] = [["subscription", "allow"], ["subscription", "create"]]
+    /// The same for the AWS CLI. Its endpoint and its profile are those of the bus's owner.
+    private static let grant: String = "\(awsEndpoint) events put-permission "
 
     /// The program's top command.
     var root: (any ParsableCommand.Type)?
@@ -48,7 +50,10 @@ struct NextCommands: Sendable {
     /// Completes each command that is between backticks, or that ends the line after an indentation or a colon.
     func completing(_ line: String) -> String {
         var line: String = line
-        if let aws, line.contains(Self.awsEndpoint) { line = line.replacing(Self.awsEndpoint, with: aws) }
+        if let aws, line.contains(Self.awsEndpoint) {
+            let parts: [Substring] = line.split(separator: Self.grant, omittingEmptySubsequences: false)
+            line = parts.map { $0.replacing(Self.awsEndpoint, with: aws) }.joined(separator: Self.grant)
+        }
         guard !options.isEmpty, line.contains("busbar ") else { return line }
         return line.replacing(#/`busbar ([^`]+)`|(^\s+|: )busbar ([^`]+)$/#) { match in
             if let quoted = match.1 { return "`busbar \(completed(quoted))`" }

@@ -201,6 +201,7 @@ private struct Described {
             #"`aws --endpoint-url "$AWS_ENDPOINT_URL" sqs list-queues`"#,
             "`aws --endpoint-url http://node --profile 'my team' sqs list-queues`"
         ),
+        (#"allow it: aws --endpoint-url "$AWS_ENDPOINT_URL" events put-permission --event-bus-name b"#, nil),
         ("`busbar subscription pause` holds them.", nil), ("Run `busbar doctor`.", nil),
         ("`busbar map --profile b`", nil), ("  busbar subscription allow b --account 111122223333", nil),
     ])
