@@ -10,7 +10,7 @@ import Testing
     }
 
     @Test func theKeyWinsOverTheVariableAndTheCores() throws {
-        #expect(try [1, 2, 3, 4, 8, 64].map { try IOLoops.count(nil, [:], cores: $0) } == [0, 1, 1, 2, 4, 8])
+        #expect(try [1, 2, 3, 4, 8, 64].map { try IOLoops.count(nil, [:], cores: $0) } == [0, 0, 1, 2, 4, 8])
         #expect(try IOLoops.count(nil, ["BUSBAR_IO_THREADS": "3"], cores: 2) == 3)
         #expect(try IOLoops.count(0, ["BUSBAR_IO_THREADS": "3"], cores: 16) == 0)
         for text in ["-1", "65", "many"] {

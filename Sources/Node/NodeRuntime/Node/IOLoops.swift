@@ -53,7 +53,7 @@ package struct IOLoops: Sendable {
         func share(of threads: Int) -> Int { max(threads / cells, min(threads, 1)) }
         if let configured { return share(of: configured) }
         guard let text = environment[variable], !text.isEmpty else {
-            return min(cores / cells / 2, 8)
+            return cores / cells <= 2 ? 0 : min(cores / cells / 2, 8)
         }
         let range = NodeConfiguration.ioThreadRange
         guard let count = Int(text), range.contains(count) else {
