@@ -83,6 +83,7 @@ def connections():
             stack.enter_context(socket.create_connection(address, source_address=(f"127.0.0.{2 + number % 20}", 0)))
         forward_an_event()
         check(len(os.listdir(f"/proc/{edge.process.pid}/fd")) < DESCRIPTORS * 3 // 4)
+        check(not has_logged("cannot accept connections"), "the flood has taken all descriptors")
 
         part("without any free descriptor, the node warns and does not spin")
         resource.prlimit(edge.process.pid, resource.RLIMIT_NOFILE, (3, DESCRIPTORS))

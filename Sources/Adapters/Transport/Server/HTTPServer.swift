@@ -196,11 +196,9 @@ public final class HTTPServer: Sendable {
         _ gate: ConnectionGate
     ) async throws -> any Channel {
         let high = configuration.outputHighWaterBytes
-        // The accept queue is not fair, so it must empty in few rounds. Each accepted socket takes a descriptor before the gate counts it.
-        let acceptsPerRound: Int = min(256, max(4, configuration.maximumConnections / 32))
         let bootstrap =
             bootstrap
-            .serverChannelOption(.maxMessagesPerRead, value: UInt(acceptsPerRound))
+            .serverChannelOption(.maxMessagesPerRead, value: UInt(gate.acceptsPerRound))
             .serverChannelOption(.backlog, value: configuration.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: configuration.sharesPort ? 1 : 0)
@@ -216,7 +214,7 @@ public final class HTTPServer: Sendable {
                         }
                         return nil
                     }
-                    try channel.pipeline.syncOperations.addHandler(backoff)
+                    try channel.pipeline.syncOperations.addHandlers(backoff, AcceptBrake(gate: gate))
                 }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -353,23 +351,4 @@ public final class HTTPServer: Sendable {
         }
         await Self.release(members)
     }
-}
-
-/// Counts the connections of all loops against one limit.
-private final class ConnectionGate: Sendable {
-    private let open = Atomic<Int>(0)
-    private let limit: Int
-
-    init(limit: Int) { self.limit = limit }
-
-    func enter() -> Bool {
-        if open.wrappingAdd(1, ordering: .relaxed).newValue <= limit { return true }
-        open.wrappingSubtract(1, ordering: .relaxed)
-        return false
-    }
-
-    /// Enters in place of a connection that is about to close.
-    func enterInPlaceOfAnother() { open.wrappingAdd(1, ordering: .relaxed) }
-
-    func leave() { open.wrappingSubtract(1, ordering: .relaxed) }
 }
