@@ -35,6 +35,8 @@ package struct FileInput: Codable, Equatable, Sendable {
     package var changes: [String: String?] = [:]
     /// The bare digests of new keys that the file has, but that are not among its entries, because of an error.
     package var pendingSecrets: [String]?
+    /// Whether a node of 0.5.0 or earlier has written the file. It then takes over nothing that commands have made.
+    package var isWrittenByNode: Bool?
     /// Whether these are all differences.
     private(set) var isComplete: Bool = true
 
@@ -79,7 +81,8 @@ package struct FileInput: Codable, Equatable, Sendable {
 extension CellState {
     /// Whether a value of a file is in force, or was already applied for another member.
     func agrees(with value: String?, at key: String) -> Bool {
-        value == entries[key] || value != nil && value == declaration(of: key).applied
+        guard !editsDepartedAccount(key, to: value) else { return false }
+        return value == entries[key] || value != nil && value == declaration(of: key).applied
     }
 
     /// Applies what was edited in the files of a member. Returns why some edits are not applied, by key. Most of those are offered

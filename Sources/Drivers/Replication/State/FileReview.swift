@@ -87,8 +87,10 @@ struct FileReview {
     }
 
     private mutating func review(_ key: String, _ value: String?) {
+        guard !holdsBackForDeparture(key, value) else { return }
         var declaration: Declaration = state.declaration(of: key)
         let present: String? = state.entries[key]
+        if input.isWrittenByNode == true, present != nil, declaration.applied == nil { declaration.isAdopted = true }
         if input.intent == .overwrite, input.source == .settings { declaration.applied = present }
         let base: String? = input.intent == .overwrite ? declaration.applied : declaration.files[input.member]
         declaration.files[input.member] = value
@@ -108,6 +110,25 @@ struct FileReview {
         case (let present?, let value?): update(declaration, path, present: present, base: base, to: value)
         case (nil, nil): assertionFailure("equal values need no review")
         }
+    }
+
+    /// Refuses the edits of an account that has moved away. They are offered again, so they apply if it returns.
+    private mutating func holdsBackForDeparture(_ key: String, _ value: String?) -> Bool {
+        guard let path: IdentityKey = IdentityKey(key), state.editsDepartedAccount(key, to: value),
+            !(isReplaced && state.declaration(of: key).isAdopted)
+        else { return false }
+        let cause: String = "account \(path.account) has moved to another cell, which does not read this file"
+        guard input.changes[path.root] == .some(nil) else {
+            let remedy: String =
+                path.isAccessKey
+                ? "The key still works there: revoke it with `busbar key delete \(path.name)`"
+                : "Make the change with a command"
+            refuse(key, "not applied, because \(cause). \(remedy), and remove the account from the file")
+            return true
+        }
+        guard input.intent < .confirm else { return false }
+        if path.isAccount { refuse(key, "\(cause), so it stays there with its keys. \(Self.consent)") }
+        return true
     }
 
     private mutating func remove(_ declaration: Declaration, _ path: IdentityKey, present: String, base: String?) {

@@ -109,7 +109,7 @@ extension CellState {
             let kept: String = (commands + [id[...]]).suffix(Self.keptCommands).joined(separator: " ")
             edits.append(StateEdit(key: Self.commandsKey, value: kept))
         }
-        apply(edits)
+        apply(edits + departureMarks(for: command))
         settleSecrets(since: former, departed: Set(command.departed), ports)
         recordIdentities(since: former, by: command.author, at: time, ports)
         return [:]

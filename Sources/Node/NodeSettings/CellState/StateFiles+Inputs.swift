@@ -31,6 +31,7 @@ extension StateFiles {
             {
                 first(source, file, for: state, standsAlone: standsAlone)
             }
+            if source == .identities, identities.cellVersion != nil { input?.isWrittenByNode = true }
             if source == .accounts, !unusedKeys.isEmpty {
                 input?.pendingSecrets = unusedKeys.subtracting(DeclaredEntries.digests(in: state.entries))
                     .compactMap(secrets.bareDigest(ofDeclared:)).sorted()
