@@ -33,6 +33,21 @@ private let (a, b) = ("111122223333", "444455556666")
         #expect(try scene.refusal(of: node.peer) == nil && scene.refusal(of: node.api) == .wrongUsage)
     }
 
+    @Test func aFullDiskRenewsTheNodesWhoseGrantHasEnded() throws {
+        let scene = try IssuerScene()
+        scene.grants["west"] = [a, b]
+        try scene.join("west", "west-1")
+        scene.wait(11)
+        let node = try scene["west-1"]
+        let former = node.peer
+        scene.store.faults.isFull = true
+        scene.grants["west"] = [b]
+        scene.wait(140)
+        #expect(try scene.refusal(of: former) == .certificateRevoked)
+        #expect(try scene.refusal(of: node.peer) == nil && node.problem == nil)
+        #expect(node.peer.identity.dnsNames == IssuerScene.names([b]))
+    }
+
     @Test func aRequestChoosesNoNameHostOrAccount() throws {
         let scene = try IssuerScene()
         scene.grants = ["west": [a], "east": [b]]
