@@ -41,7 +41,8 @@ extension CellDriver {
     /// Called about once a second, and before the store is first persisted.
     func maintainLog(_ replica: Replica, _ cellLog: CellLog) {
         retention.update(replica, cellLog)
-        let mustPersist: Bool = purge?.advance(replica, cellLog) == true && !holdsBase
+        let isPurging: Bool = purge?.advance(replica, cellLog) == true
+        let mustPersist: Bool = (shedding.advance(replica, cellLog) || isPurging) && !holdsBase
         replica.firstRetained = purge?.firstRetained(of: retention.holds) ?? retention.holds.map(\.index).min() ?? .max
         if let late = latePersistedIndex { persisted(upTo: late) }
         if !isStandingBy || !isStoreCorrupt || !replica.hasRoomForLog { replica.truncateLog() }

@@ -72,6 +72,7 @@ package final class CellDriver {
     let retention: LogRetention
     /// Nil for a store without files.
     let purge: LogPurge?
+    var shedding = LogShedding()
     private var onLeft: ((Bool) -> Void)?
     private var hasEndedChanges = false
     private var timer: TimerToken?

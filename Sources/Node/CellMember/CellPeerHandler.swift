@@ -85,6 +85,12 @@ final class CellPeerHandler: HTTPStreamHandler {
             return reply.send(HTTPResponse(status: 403, body: Array(text.utf8)))
         }
         let path = Substring(request.target.utf8.prefix { $0 != UInt8(ascii: "?") })
+        // A member that has not opened its log knows no members.
+        if path == MemberDoctor.path, case let status = setup.board.status, status.members.isEmpty,
+            let obstacle: String = status.obstacle
+        {
+            return reply.send(HTTPResponse(status: 503, body: Array(obstacle.utf8)))
+        }
         // A node that was removed still has its certificate. One that waits to be added only asks who is there.
         guard path == CellGreeting.path || setup.board.hasMember(name) else {
             return reply.send(HTTPResponse(status: 403, body: Array("\(name) is not a member of this cell\n".utf8)))

@@ -95,6 +95,14 @@ final class MemberDoctor {
                 "it does not know this node as a member",
                 remedy: "Run `busbar doctor` there. One of the two was removed, or has lost its data."
             )
+        case .success(let reply) where reply.status == 503:
+            Finding(
+                .error,
+                "member",
+                other.name,
+                "it cannot take part in the cell: \(String(decoding: reply.body, as: UTF8.self))",
+                remedy: "Run `busbar doctor` there."
+            )
         case .success:
             Finding(
                 .warning,

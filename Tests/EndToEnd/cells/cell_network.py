@@ -1,6 +1,8 @@
 """A cell of three nodes, each in a network of its own: links are cut, disks are full, and a disk is slow."""
 
+import secrets
 import statistics
+import subprocess
 import threading
 import time
 
@@ -9,7 +11,7 @@ import namespaces
 from bad_disk import BadDisk
 from botocore.exceptions import BotoCoreError, ClientError
 from cell_load import ONCE, Load
-from harness import LONG, check, part
+from harness import LONG, check, part, until
 
 obstacle = namespaces.enter()
 check(not obstacle, obstacle)
@@ -44,6 +46,18 @@ def fails_inside(member):
     thread.start()
     thread.join(60)
     check(found and found != ["acknowledged"], f"{member.name} is alone: {found or 'no answer'}")
+
+
+def log_megabytes(member):
+    sizes = subprocess.run(["du", "-sm", f"{member.data}/cell"], capture_output=True, text=True, check=False)
+    return int(sizes.stdout.split()[0])
+
+
+def takes_messages():
+    try:
+        return cell.await_active().service("sqs", ONCE).send_message(QueueUrl="bulk", MessageBody="again")
+    except (BotoCoreError, ClientError):
+        return False
 
 
 def cut_off(member):
@@ -96,6 +110,10 @@ active = cell.await_active()
 standby = cell.others(active)[0]
 standby.disk.fill()
 load.await_more(1_000)
+until("doctor names the disk", lambda: any(
+    one["subject"] == standby.name and (one["check"] == "disk" or "the disk is full" in one["problem"])
+    for one in active.get("/doctor")["findings"]
+))
 standby.disk.empty()
 load.await_more()
 if standby.process.poll() is not None:
@@ -122,3 +140,15 @@ cell.await_whole()
 
 part("everything that was acknowledged arrives")
 print(f"figures longest gap={max(gaps):.2f} s, call beside a slow disk={slow * 1000:.0f} ms, {load.finish()}", flush=True)
+
+part("when all disks are full, the members drop their logs")
+sqs = cell.await_active().service("sqs")
+sqs.create_queue(QueueName="bulk")
+for _ in range(40):
+    sqs.send_message(QueueUrl="bulk", MessageBody=secrets.token_hex(400_000))
+for member in cell.members:
+    check(log_megabytes(member) >= 30, log_megabytes(member))
+    member.disk.fill(17)
+sqs.purge_queue(QueueUrl="bulk")
+until("the logs are short", lambda: all(log_megabytes(member) < 16 for member in cell.members))
+until("the cell takes data again", takes_messages)

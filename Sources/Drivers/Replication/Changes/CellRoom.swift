@@ -4,7 +4,7 @@ import Consensus
 ///
 /// The active member refuses new data as soon as too few disks have room, because the cell would stop soon. If only its own disk is
 /// full, another member takes over.
-struct CellRoom {
+package struct CellRoom {
     private let minimum: UInt64
     private let freeBytes: () -> UInt64?
 
@@ -15,11 +15,14 @@ struct CellRoom {
         (self.minimum, self.freeBytes) = (minimum, freeBytes)
     }
 
+    /// The free bytes below which a member's disk is full. That is a little earlier than the store refuses new data, so that another
+    /// member can take over before.
+    package static func limit(for minimum: UInt64) -> UInt64 { minimum + minimum / 8 }
+
     /// Looks at the disk. Called about once in a second.
     func look(_ replica: Replica, _ queue: (any CommitQueuePort)?) {
-        // A little earlier than the store refuses new data, so that another member can take over before. It takes more room to end
-        // this, because a disk at the limit must not be full and not full in turn.
-        let needed = minimum + minimum / (replica.isFull ? 4 : 8)
+        // It takes more space to end this, because a disk at the limit must not be full and not full in turn.
+        let needed: UInt64 = replica.isFull ? minimum + minimum / 4 : Self.limit(for: minimum)
         let free = freeBytes() ?? .max
         replica.isFull = free < needed
         replica.roomBytes = Int(clamping: free - min(free, needed))

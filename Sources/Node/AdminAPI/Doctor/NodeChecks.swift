@@ -3,6 +3,7 @@ import EmbeddedStore
 import EventModel
 import Foundation
 import NodeSettings
+import Replication
 import SansIO
 import TLS
 
@@ -180,10 +181,11 @@ package struct NodeChecks: Sendable {
         }
         let free = UInt64(disk.f_bavail) * UInt64(disk.f_frsize)
         guard free < 2 * minimum else { return [] }
-        let problem = "\(directory) has \(free >> 20) MB free, and the node refuses new data below \(minimum >> 20) MB"
+        let limit: UInt64 = configuration.cellMembers == nil ? minimum : CellRoom.limit(for: minimum)
+        let problem = "\(directory) has \(free >> 20) MB free, and the node refuses new data below \(limit >> 20) MB"
         return [
             Finding(
-                free < minimum ? .error : .warning,
+                free < limit ? .error : .warning,
                 "disk",
                 node,
                 problem,
