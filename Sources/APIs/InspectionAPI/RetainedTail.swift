@@ -115,7 +115,7 @@ struct RetainedTail {
                     return respond(.failure(AWSError(.accessDenied, text)))
                 }
                 do throws(AWSError) {
-                    guard try grant(of: call, on: log).limits == granted.limits else {
+                    guard page.isAllowed(by: try grant(of: call, on: log)) else {
                         return read(log, from: sequence, request, respond)
                     }
                 } catch {
@@ -129,8 +129,8 @@ struct RetainedTail {
     /// A tail shows another account no more than its subscribers would get.
     private func grant(of call: APICall, on log: BusLog) throws(AWSError) -> Entitlement {
         let author: Subscription = router.context.subscriptions.subscription(by: call.caller.subject)
-        do throws(FeedRefusal) { return try scope.readers.limits(of: author, on: log.bus) } catch {
-            throw AWSError(.illegalStatus, error.message)
+        do throws(FeedRefusal) { return try scope.readers.tail(by: author, on: log.bus) } catch {
+            throw AWSError(error.code == .denied ? .accessDenied : .illegalStatus, error.message)
         }
     }
 
@@ -189,6 +189,7 @@ private struct TailPage {
     private let isHiding: Bool
     private var grant: Entitlement
     private var events: [JSONValue] = []
+    private var originals: [RetainedEvent] = []
     private var lost: Int
     private var next: UInt64
     /// Whether the work of the call is used up. The next call goes on.
@@ -215,6 +216,18 @@ private struct TailPage {
             guard outcome.matchedRules > 0 else { return }
         }
         events.append(.string(String(decoding: document.bytes, as: UTF8.self)))
+        originals.append(event)
+    }
+
+    /// Whether a later grant shows these events too.
+    func isAllowed(by later: Entitlement) -> Bool {
+        var later: Entitlement = later
+        do throws(FeedRefusal) {
+            for event in originals where try !later.includes(event) { return false }
+        } catch {
+            return false
+        }
+        return later.limits == grant.limits
     }
 
     func json(of log: BusLog) -> JSONObject {

@@ -103,6 +103,11 @@ package final class BusReaders: OwnerFeed {
         try access.limits(of: author, keys: try filter.conditionKeys(), on: bus)
     }
 
+    /// What the tail of an author may show.
+    package func tail(by author: Subscription, on bus: RetainedBusARN) throws(FeedRefusal) -> Entitlement {
+        try access.tail(by: author, on: bus)
+    }
+
     /// The ways of events out of an account's buses, for the dry run of a guardrail. Each function returns those of one subscriber.
     package func routes(of owner: AccountID) -> [() -> [StoredRoute]] {
         roster.table.keys(of: owner).map { key in

@@ -110,6 +110,30 @@ struct ReaderAccess {
         return entitlement
     }
 
+    /// What a tail shows an author. It needs no permission to subscribe, but where the policies choose events for the author's
+    /// subscribers, it shows only those.
+    func tail(by author: Subscription, on bus: RetainedBusARN) throws(FeedRefusal) -> Entitlement {
+        let work: WorkBudget = context.work(about: author.account)
+        let keys: ConditionValues = try FeedFilter().conditionKeys()
+        let (resource, caller): (PolicyResource, AccessRequest.Subject) = (buses.resource(bus), subject(author))
+        let request: (EventChoice) -> AccessRequest = {
+            $0.request(by: caller, action: Self.action, on: resource, from: .node(in: bus.region), keys: keys)
+        }
+        guard author.account != bus.account,
+            context.decider.dependsOn(EventChoice.keys, for: request(.any), work: work.successor())
+        else { return try limits(of: author, keys: keys, on: bus) }
+        let refusal: (EventChoice, Bool, WorkBudget) -> String? = { [context] events, needsAllow, work in
+            var request: AccessRequest = request(events)
+            request.needsAllow = needsAllow
+            guard case .denied(let text) = context.decider.decide(request, work: work) else { return nil }
+            return text
+        }
+        let maySubscribe: Bool = refusal(.some, true, work.successor()) == nil
+        var entitlement: Entitlement = try Entitlement(work: work) { refusal($0, maySubscribe, $1) }
+        try limit(&entitlement, of: author, keys: keys, on: bus)
+        return entitlement
+    }
+
     /// What a subscriber could have without its filter on metadata; nil if the policies demand that filter.
     func entitlementWithoutMetadata(of reader: Reader) -> Entitlement? {
         var filter: FeedFilter = reader.filter.filter

@@ -118,6 +118,32 @@ import Testing
         for (event, expected) in cases { #expect(try reasons(event) == expected, "\(event ?? "the latest")") }
     }
 
+    @Test(arguments: [true, false]) func aTailLeavesOutTheKindsThatSubscribersDoNotGet(hasTwoCells: Bool) throws {
+        let grant = try GrantScene(hasTwoCells: hasTwoCells)
+        try grant.put("{'n':'open'}")
+        try grant.put("{'n':'canary'}", type: "internal")
+        let isInternal = "'StringEquals':{'events:detail-type':'internal'}"
+
+        func tail(_ statements: String...) throws -> [Bool] {
+            let all = ["'Effect':'Allow','Action':'busbar:TailEvents'"] + statements
+            let rest = "'Principal':{'AWS':'\(AccessScene.id(.other))'},'Resource':'\(grant.bus)'"
+            let policy = PlacementScene.quoted(all.map { "{\($0),\(rest)}" }.joined(separator: ","))
+            let input = "'ResourceArn':'\(grant.bus)','PolicyDocument':\(policy)"
+            try grant.scene.must("eventbridgev2:PutResourcePolicy", input)
+            let page = grant.text("inspect:TailRetainedBus", "'bus':'\(grant.bus)','from':1")
+            return ["open", "canary"].map { page.contains($0) }
+        }
+        let (allow, deny) = (
+            "'Effect':'Allow','Action':'events:CreateSubscriber'", "'Effect':'Deny','Action':'events:CreateSubscriber'"
+        )
+        #expect(try tail() == [true, true])
+        #expect(try tail(deny) == [true, true])
+        #expect(try tail(allow, "\(deny),'Condition':{\(isInternal)}") == [true, false])
+        #expect(try tail("\(deny),'Condition':{\(isInternal)}") == [true, false])
+        #expect(try tail("\(allow),'Condition':{'StringEquals':{'events:detail-type':'order'}}") == [true, false])
+        #expect(try tail(deny, "\(deny),'Condition':{\(isInternal)}") == [false, false])
+    }
+
     @Test func anExplanationKeepsToTheMetadataThatThePolicyDemands() throws {
         let grant = try GrantScene()
         try grant.subscribe("s", GrantScene.filter("{'tenant':['a']}", scope: "METADATA"))
