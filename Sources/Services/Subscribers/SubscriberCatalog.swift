@@ -194,7 +194,7 @@ package final class SubscriberCatalog {
                 if let error = self.denial(of: caller, on: wanted.bus, by: attached) { return finish(.failure(error)) }
                 self.ask(point.map(FeedRequest.seek), wanted, finish) { status in
                     var wanted: SubscriberRecord = wanted
-                    if let status { wanted.run = wanted.run.next(at: status) }
+                    if let status { wanted.run = wanted.run.next(at: status, now: self.router.clock.wall) }
                     self.store(wanted, completion: finish)
                 }
             }

@@ -162,13 +162,16 @@ import Testing
             buses.publish([entry], to: scene.bus, by: RouterScene.a, contentBased: false, completion: $0)
         }
         .get()
+        var names = [replay.isEmpty ? nil : "old"]
         for _ in 1...2 {
             scene.wait(2)
-            _ = try scene.result { scene.subscribers.rewind(arn, to: .horizon, completion: $0) }.get()
+            let record = try scene.result { scene.subscribers.rewind(arn, to: .horizon, completion: $0) }.get()
+            // Unlike a count, this does not go back with a restore.
+            #expect(abs(Int64(record.run.number) - scene.node.router.clock.wall.seconds) <= 1)
+            names.append("rewind-\(record.run.number)-\(arn.id)")
         }
         scene.wait(2)
         let events = scene.node.drain("q.fifo", of: RouterScene.b).compactMap { JSONObject(untrusted: $0.content.body) }
-        let names = [replay.isEmpty ? nil : "old", "rewind-1-\(arn.id)", "rewind-2-\(arn.id)"]
         #expect(events.map { $0["replay-name"]?.string } == names && Set(events.map { $0["id"]?.string }).count == 1)
     }
 

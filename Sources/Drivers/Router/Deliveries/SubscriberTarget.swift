@@ -20,7 +20,7 @@ package enum SubscriberTarget {
     ///   - isOrdered: whether its type is `FIFO`.
     ///   - configuration: `InvokeConfiguration`, `Transformer`, `BatchConfiguration`, `RetryPolicy` and `OnFailureConfiguration`.
     ///   - key: the revision's key.
-    ///   - rewinds: how often it was rewound. Duplicate windows tell the replayed events of each rewind from all earlier ones.
+    ///   - rewinds: the number of its latest rewind, or 0. Duplicate windows tell the replayed events of each rewind from all earlier ones.
     /// - Returns: the revision.
     package static func revision(
         for subscriber: SubscriberARN,

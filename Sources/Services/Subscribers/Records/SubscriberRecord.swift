@@ -162,8 +162,10 @@ struct SubscriberRun: Equatable {
 
     var stored: JSONValue { .array([.integer(number), origin.stored, head.stored]) }
 
-    func next(at status: FeedStatus) -> SubscriberRun {
-        SubscriberRun(number: number + 1, origin: status.position, head: status.head)
+    /// The number follows the wall clock, because a restored subscriber must not use that of a forgotten run again. Receivers would take
+    /// its events for duplicates.
+    func next(at status: FeedStatus, now: Timestamp) -> SubscriberRun {
+        SubscriberRun(number: max(number + 1, Int(now.seconds)), origin: status.position, head: status.head)
     }
 }
 
