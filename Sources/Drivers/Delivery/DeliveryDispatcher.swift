@@ -84,6 +84,9 @@ public protocol DeliveryDispatcher: AnyObject {
     /// Hears of the outcomes of attempts that began together, for the history.
     func note(_ results: [DeliveryResult], of attempts: [DeliveryAttempt], began: Timestamp)
 
+    /// Hears of events of a log that go to the retry queue without an attempt, for the history.
+    func note(deferred attempts: [DeliveryAttempt], target: UInt64)
+
     /// Hears when a delivery is attempted again that has failed, for the history.
     func note(_ ref: DeliveryRef, postponedUntil due: Timestamp)
 
@@ -133,6 +136,9 @@ extension DeliveryDispatcher {
 
     /// Does nothing.
     public func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {}
+
+    /// Does nothing.
+    public func note(deferred attempts: [DeliveryAttempt], target: UInt64) {}
 
     /// False.
     public func isPaused(_ target: UInt64) -> Bool { false }

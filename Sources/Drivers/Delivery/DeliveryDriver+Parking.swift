@@ -119,6 +119,7 @@ extension DeliveryDriver {
     /// Moves fresh deliveries to the retry queue unattempted.
     func parkFresh(_ attempts: [DeliveryAttempt], of queue: TargetQueue, due: Timestamp) {
         releaseFresh(attempts, of: queue)
+        if queue.log != nil { dispatcher.note(deferred: attempts, target: queue.target) }
         let deliveries = attempts.map { attempt in
             ParkedDelivery(
                 ref: attempt.ref,

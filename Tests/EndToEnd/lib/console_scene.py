@@ -59,11 +59,14 @@ class Webhook:
 
     def __init__(self):
         self.statuses, self.accepted = {}, []
+        self.refuses = lambda _: False
         webhook = self
 
         class Receiver(BaseHTTPRequestHandler):
             def do_POST(self):
                 event, status = json.loads(self.rfile.read(int(self.headers["Content-Length"]))), webhook.statuses.get(self.path, 200)
+                if webhook.refuses(event):
+                    status = 500
                 if status == 200:
                     webhook.accepted.append((self.path, event))
                 self.send_response(status)

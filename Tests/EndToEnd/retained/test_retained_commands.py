@@ -177,6 +177,28 @@ def test_the_map_and_explain_tell_what_waits_for_a_subscriber():
     assert "which is paused" in node.run("explain", event) and result(owner, "explain", event)["buses"] == []
 
 
+def test_explain_follows_an_event_behind_a_failed_one_of_its_group():
+    node, webhook = start_node(endpoints={"allowedNetworks": ["127.0.0.1/32"]}), Webhook()
+    team = Tenant(node, A)
+    bus = result(team, "bus", "create", "orders", "--retention", "1d")["bus"]
+    busbar(team, "subscription", "create", "hook", "--bus", bus, "--ordered", "--webhook", f"{webhook.url}/hook")
+
+    def publish(group):
+        return result(team, "bus", "publish", "orders", *SHOP, "--group", group, json.dumps({"group": group}))["events"][0]["id"]
+
+    def waits():
+        publish("good")
+        return "retries" in busbar(team, "subscription", "show", "hook")
+
+    webhook.refuses = lambda event: event["detail"]["group"] == "bad"
+    first = publish("bad")
+    until("the first event is in the retry queue", waits)
+    second = publish("bad")
+    until("explain names the first", lambda: f"waits for event {first}" in busbar(team, "explain", second))
+    webhook.refuses = lambda _: False
+    until("explain shows the delivery", lambda: "has taken the event" in busbar(team, "explain", second))
+
+
 def test_dlq_takes_the_name_of_a_subscription():
     node, webhook = start_node(endpoints={"allowedNetworks": ["127.0.0.1/32"]}), Webhook()
     team, owner = Tenant(node, A), Tenant(node, B)

@@ -28,6 +28,12 @@ extension TargetDispatcher {
         return context.loggedBuses.contains(target.revision.bus) ? target : nil
     }
 
+    package func note(deferred attempts: [DeliveryAttempt], target key: UInt64) {
+        guard let history = context.history, let form: SubscriberForm = target(key)?.target.subscriber else { return }
+        let documents: [RetainedDocument?] = attempts.map { RetainedDocument(stored: $0.event) }
+        history.note(read: attempts, documents, by: form.subscriber, from: form.bus)
+    }
+
     package func note(_ ref: DeliveryRef, postponedUntil due: Timestamp) {
         context.history?.note(ref, postponedUntil: due)
     }

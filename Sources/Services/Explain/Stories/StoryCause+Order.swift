@@ -1,11 +1,13 @@
 import Delivery
+import RetainedModel
 import Router
 import StorePorts
 
 extension StoryCause {
     func inOrder(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival) -> Cause {
+        let kind: Prose = arrival.subscriber == nil ? "Rule" : "Subscriber"
         let text: Prose =
-            "Rule \(rule: rule, of: arrival) is ordered, so the delivery to \(place: target.arn) waits for "
+            "\(prose: kind) \(rule: rule, of: arrival) is ordered, so the delivery to \(place: target.arn) waits for "
         guard let blocker = target.blocker, !target.awaitsEarlierRevision else {
             let earlier: Prose = "the events that were accepted before the target or the rule's order was changed."
             return Cause(
@@ -26,6 +28,12 @@ extension EventStory {
     /// Each costs up to two reads of the store.
     private static let mostBlockers: Int = 20
 
+    /// The ID of a stored event of either kind of bus.
+    private static func id(of event: [UInt8]) -> String? {
+        RetainedDocument(stored: event)?[.eventID]
+            ?? StoredEvent.Head(of: event).flatMap { EnvelopeMember.id.text(in: event, from: $0.end) }
+    }
+
     /// Adds the earlier events for which deliveries of ordered rules wait.
     func findBlockers(in router: EventRouter, completion: @escaping (EventStory) -> Void) {
         var paths: [WritableKeyPath<EventStory, TargetPart>] = []
@@ -43,9 +51,7 @@ extension EventStory {
                 return completion(story)
             }
             router.targets.delivery.blocker(of: DeliveryRef(event: last.sequence, target: last.target)) { event in
-                if let event,
-                    let id = StoredEvent.Head(of: event).flatMap({ EnvelopeMember.id.text(in: event, from: $0.end) })
-                {
+                if let id: String = event.flatMap(Self.id(of:)) {
                     story[keyPath: path].blocker = id
                     story[keyPath: path].notes.append("waits for event \(id), which has the same key")
                 }
