@@ -3,15 +3,15 @@ import SansIO
 import StorePorts
 
 extension QueueDriver {
-    /// Completes with how many messages a receive may take. If the estimate is at the limit, it counts the messages in flight.
+    /// Completes with how many messages a receive may take. If the estimate leaves it fewer than it wants, this counts the messages
+    /// in flight, because the estimate can be far too high.
     func admit(_ waiter: QueueWaiter, _ completion: @escaping (Result<Int, QueueFault>) -> Void) {
         let state = waiter.state
         if let fault = keyFault(state.queue.key) { return completion(.failure(.key(fault))) }
         let isFIFO = state.queue.attributes.isFIFO
         let limit = isFIFO ? limits.inFlightPerFIFOQueue : limits.inFlightPerQueue
-        guard state.inFlight >= limit else {
-            return completion(.success(min(waiter.limit, limit - state.inFlight)))
-        }
+        let wanted: Int = min(waiter.limit, limit)
+        guard state.inFlight + wanted > limit else { return completion(.success(wanted)) }
         store.counts(queue: state.queue.number, now: clock.now) { result in
             switch result {
             case .failure(let error): completion(.failure(.store(error)))

@@ -375,4 +375,14 @@ import Testing
         let next = try QueueBench(after: bench, limits: limits)
         #expect(try next.receive(url, ["MaxNumberOfMessages": 10]).count == 1)
     }
+
+    @Test func aDeletionAfterARestartDoesNotShrinkTheNextReceives() throws {
+        let bench = try QueueBench()
+        let url = try bench.create("q")
+        for index in 0..<20 { try bench.send("\(index)", to: url) }
+        let message = try #require(try bench.receive(url).first)
+        let next = try QueueBench(after: bench)
+        try next.call("DeleteMessage", ["QueueUrl": .string(url), "ReceiptHandle": message["ReceiptHandle"] ?? .null])
+        #expect(try next.receive(url, ["MaxNumberOfMessages": 10]).count == 10)
+    }
 }
