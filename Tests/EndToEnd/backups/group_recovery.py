@@ -89,7 +89,8 @@ equal([kept(second, *place) for place in ((A, "hub"), (B, "hub-b"), (C, "hub-c")
 equal(kept(second, MOVED, "hub-c"), {"early", "after the move"})
 check(re.search(rf"{MOVED} .* hub-c +covered", printed := second.run("busbar tenant grants")), printed)
 check_forwarding(second)
-check("is recovered already" in output(second, recover(second, "--start --set-aside")))
+for selection in ("", " --cell hub"):
+    check("is recovered already" in output(second, recover(second, f"--start --set-aside{selection}")))
 
 part("the kit is replaced while a cell is down")
 second.kill("hub-c")

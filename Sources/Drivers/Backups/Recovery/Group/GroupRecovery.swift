@@ -70,7 +70,7 @@ package final class GroupRecovery<Host: RecoveryHost> {
                 )
             run.course.setup = try setup(of: run)
             // The option is for the cells that an interrupted run has not reached.
-            if options.setsAside, selection.backups.count > 1, let stored: RecoveryProgress = try run.earlierRun(),
+            if options.setsAside, selection.isGroup, let stored: RecoveryProgress = try run.earlierRun(),
                 stored.recovery.next == nil, try node(of: backup.cell)?.isRunning() == true
             {
                 run.options.setsAside = false
