@@ -35,7 +35,7 @@ def settings(node, *words, fails=False):
 
 def serve(host, port, handler=webhook.Handler):
     server = ThreadingHTTPServer((host, port), handler)
-    server.status, server.requests = 200, []
+    server.status, server.requests, server.response = 200, [], b""
     threading.Thread(target=server.serve_forever, daemon=True).start()
     return server
 

@@ -61,13 +61,15 @@ def typo():
 
     part("an edge that is offline is no mistake")
     Edge("plant").join(invite(hub, "plant", C))
-    done = roll_out(rules=[rule("out", harness.bus_arn(A, "default")), rule("aside", harness.bus_arn(C, "default"))])
+    # It stays in each revision, because the events of a removed target become letters.
+    aside = rule("aside", harness.bus_arn(C, "default")) | {"EventPattern": {"source": ["aside"]}}
+    done = roll_out(rules=[rule("out", harness.bus_arn(A, "default")), aside])
     equal((done.returncode, done.stderr), (0, ""))
-    harness.put(shop.service("events"), harness.entry(0))
+    harness.put(shop.service("events"), harness.entry(0), harness.entry(0, source="aside"))
     harness.receive(sqs, sqs.get_queue_url(QueueName="inbox")["QueueUrl"])
 
     part("a wrong digit stops the rollout")
-    done = roll_out(rules=[rule("out", harness.bus_arn(MISTYPED, "default"))])
+    done = roll_out(rules=[rule("out", harness.bus_arn(MISTYPED, "default")), aside])
     check(done.returncode == 1 and f"warning: a target leads to account {MISTYPED}" in done.stderr, done)
     check(f"stopped at shop: a target leads to account {MISTYPED}" in done.stderr, done)
     check("unrouted" in hub.run("edge", "list", "--unhealthy"))

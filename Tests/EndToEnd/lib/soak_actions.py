@@ -146,11 +146,12 @@ def restore(operator, step):
     load.ledger.excuse([account for account, site in world.hosts.items() if site == cell], began, time.monotonic())
     for member in world.site(cell):
         member.wipe(ring)
-    machine.run("restore", BACKUP)
-    # If the bucket has the later change already, the plan names the keys that are removed next.
+    restored = machine.run("restore", BACKUP)
     machine.run("promote", "--yes")
+    # The restore has repeated the change if the bucket had it already.
     if has_move:
-        machine.run("tenant", "remove", ROVER, "--yes")
+        if f"and are not hosted: {ROVER}" not in restored:
+            machine.run("tenant", "remove", ROVER, "--yes")
     elif leaked[0] in machine.run("key", "list"):
         machine.run("key", "delete", leaked[0])
     for member in world.site(cell):

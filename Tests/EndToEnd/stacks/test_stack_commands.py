@@ -294,8 +294,12 @@ def kill_and_repeat(proxy, number, *arguments):
 @pytest.mark.parametrize("side", ["shop", "warehouse"])
 def test_a_command_that_is_killed_after_each_call_in_turn_is_continued(node, side):
     shop, warehouse = Stacks(node, A), Stacks(node, B)
-    victim, other = (shop, warehouse) if side == "shop" else (warehouse, shop)
-    other.deploy(*ROUTE, *CHANGE)
+    victim = shop if side == "shop" else warehouse
+    # The shop's target needs the bus of the warehouse.
+    warehouse.deploy(*ROUTE, *CHANGE)
+    if victim is warehouse:
+        shop.deploy(*ROUTE, *CHANGE)
+        warehouse.run("delete", "route", "--yes")
     before = victim.inventory(SERVICES)
     with proxy_of(victim) as proxy:
         for number in itertools.count(1):
