@@ -109,7 +109,8 @@ package final class AdminEndpoints: HTTPRequestHandler {
         }
         routes.serve(\.openAPI) { $1.send(try OpenAPIDocument.generated.get()) }
         reloads.serve(routes)
-        SettingsEndpoints.refuse(routes, on: side.eventLoop, because: "this node is still starting")
+        let starting: AdminRefusal = AdminRefusal("this node is still starting", status: 503)
+        SettingsEndpoints.refuse(routes, on: side.eventLoop, with: starting)
         StoreEndpoints(integrity: store.integrity).serve(routes)
         PolicyEndpoints(node: node).serve(routes)
         WatchEndpoints(node: node).serve(routes)
@@ -142,7 +143,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
     package func keepFixedTenants() {
         tenants.keeper = FixedTenants(started: tenants.configuration)
         let text: String = "`busbar dev` has no shared settings; they need a node with a configuration file"
-        SettingsEndpoints.refuse(routes, on: side.eventLoop, because: text)
+        SettingsEndpoints.refuse(routes, on: side.eventLoop, with: AdminRefusal(text, status: 404))
     }
 
     package func handle(_ request: HTTPRequest, _ reply: any HTTPReply) {

@@ -1,5 +1,6 @@
 """A change of settings, addresses or members says whom it would harm, and needs a confirmation for that."""
 
+import contextlib
 import json
 import signal
 
@@ -17,6 +18,18 @@ LOCKOUT = f"Outage: `regions` would lock account {A} out of the resources in {RE
 
 def regions(node):
     return ask(node, "config", "get", "regions").strip()
+
+
+def test_a_starting_node_knows_the_routes_that_a_restart_asks(node):
+    for path in ("/process", "/config/settings/regions"):
+        node.kill()
+        node.launch()
+        status = None
+        # Without a pause, because the moment is short.
+        while status in (None, 503) and node.process.poll() is None:
+            with contextlib.suppress(OSError):
+                status, _ = harness.page(path, node.admin_url)
+        assert status == 200
 
 
 def test_a_single_node_asks_before_it_locks_a_tenant_out(node):

@@ -38,8 +38,8 @@ package struct SettingsEndpoints: Sendable {
     }
 
     /// For a development node, and for any other until it has started.
-    static func refuse(_ routes: AdminDispatcher, on eventLoop: any EventLoop, because text: String) {
-        let refusal: AdminRefusal = AdminRefusal(text, status: 404)
+    static func refuse(_ routes: AdminDispatcher, on eventLoop: any EventLoop, with refusal: AdminRefusal) {
+        routes.serve(\.process) { _, _ in throw refusal }
         SettingsEndpoints(on: eventLoop, read: { throw refusal }, plan: { _ in throw refusal }) { _, _, _ in
             throw refusal
         } askMembers: { _ in
