@@ -5,9 +5,8 @@ import StorePorts
 
 extension StoryCause {
     func inOrder(_ target: EventStory.TargetPart, _ rule: EventStory.RulePart, _ arrival: EventStory.Arrival) -> Cause {
-        let kind: Prose = arrival.subscriber == nil ? "Rule" : "Subscriber"
         let text: Prose =
-            "\(prose: kind) \(rule: rule, of: arrival) is ordered, so the delivery to \(place: target.arn) waits for "
+            "Rule \(rule: rule, of: arrival) is ordered, so the delivery to \(place: target.arn) waits for "
         guard let blocker = target.blocker, !target.awaitsEarlierRevision else {
             let earlier: Prose = "the events that were accepted before the target or the rule's order was changed."
             return Cause(
