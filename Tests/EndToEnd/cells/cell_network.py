@@ -124,6 +124,9 @@ part("the disk of the active member gets full, and another one takes over")
 active = cell.await_active()
 # The store of a node refuses new data below 16 MB.
 active.disk.fill(8)
+until("its log is short", lambda: log_megabytes(active) < 16)
+# The log has left some space.
+active.disk.fill(8)
 cell.await_active(cell.others(active))
 load.await_more(1_000 if LONG else 200)
 active.disk.empty()
@@ -144,10 +147,10 @@ print(f"figures longest gap={max(gaps):.2f} s, call beside a slow disk={slow * 1
 part("when all disks are full, the members drop their logs")
 sqs = cell.await_active().service("sqs")
 sqs.create_queue(QueueName="bulk")
-for _ in range(40):
+for _ in range(60):
     sqs.send_message(QueueUrl="bulk", MessageBody=secrets.token_hex(400_000))
 for member in cell.members:
-    check(log_megabytes(member) >= 30, log_megabytes(member))
+    until("the log has the messages", lambda member=member: log_megabytes(member) >= 24)
     member.disk.fill(17)
 sqs.purge_queue(QueueUrl="bulk")
 until("the logs are short", lambda: all(log_megabytes(member) < 16 for member in cell.members))

@@ -333,6 +333,17 @@ def test_the_demonstration_reads_the_past_pauses_and_rewinds(workspace):
     pages.check_output(script, expected, child.succeeds().output)
 
 
+# Adds a period of discarded events to each subscriber that the page lists.
+WITH_MISSING_EVENTS = """{
+  const real = fetch, missing = [{count: 3, from: 1000000000000, until: 1100000000000}];
+  const add = (_, value) => (value?.whenFull ? {...value, missing} : value);
+  window.fetch = async (...call) => {
+    const response = await real(...call), text = await response.clone().text();
+    return text.includes('"whenFull"') ? new Response(JSON.stringify(JSON.parse(text, add)), response) : response;
+  };
+}"""
+
+
 @pytest.mark.long
 def test_chromium_makes_the_same_steps_as_the_commands(webhook):
     url, requests = webhook
@@ -398,11 +409,12 @@ def test_chromium_makes_the_same_steps_as_the_commands(webhook):
     browser.click("Save subscription")
     browser.see("first role")
     finish("Continue")
-    browser.see("Active")
+    browser.see("Running")
     look("subscriptions")
     assert owner.put("shop", bus="central") == arrived(team, "orders")
     assert calls(create(team, "orders", "--queue", "orders")) == ["events:PutTargets"]
 
+    browser.click("orders")
     browser.click("Edit")
     browser.choose(kind="Webhook")
     browser.type(url=url)
@@ -419,18 +431,21 @@ def test_chromium_makes_the_same_steps_as_the_commands(webhook):
 
     create(team, "orders", "--queue", "orders")
     visit(owner, "buses/central")
-    browser.see("Drops the oldest")
+    browser.see("Refuses new events")
     look("subscribers")
-    target = json.dumps({"state": "active", "missing": [{"count": 3, "from": 1_000_000_000_000, "until": 1_100_000_000_000}]})
-    module = "import(new URL('pages/subscribers.js', document.querySelector('script').src))"
-    shown = browser.evaluate(f"{module}.then(m => m.targetState({target}).flat().map(part => part.textContent).join())")
-    assert re.search("3 events discarded.*2001.*until.*2004", shown)
+    browser.evaluate(WITH_MISSING_EVENTS)
+    browser.go("buses")
+    browser.go("buses/central")
+    browser.see("3 events discarded")
+    assert re.search(r"3 events discarded\s*From .*2001.*until.*2004", browser.text())
     browser.click("Disallow")
     finish("Disallow")
     browser.see("Withdrawn")
     assert statements(owner) == before
     visit(team, "subscriptions")
-    browser.see("Withdrawn")
+    browser.see("Not allowed")
+    browser.click("orders")
+    browser.see("Owner's bus")
     browser.click("Unsubscribe")
     browser.click("Unsubscribe")
     browser.see("Ask its owner")

@@ -27,14 +27,14 @@ HOST = _loopback()[0]
 PORTS = [free_ports.reserve() for _ in range(24)]
 
 
-def attempt(*arguments):
+def attempt(*arguments, program=cluster.BUSBAR):
     # With a configuration, the command must find the token that it names.
     variables = {k: v for k, v in os.environ.items() if k != "BUSBAR_ADMIN_TOKEN_FILE" or "--config" not in arguments}
-    return subprocess.run([cluster.BUSBAR, *map(str, arguments)], env=variables, capture_output=True, text=True, timeout=90, check=False)
+    return subprocess.run([program, *map(str, arguments)], env=variables, capture_output=True, text=True, timeout=90, check=False)
 
 
-def busbar(*arguments, refusal=None):
-    done = attempt(*arguments)
+def busbar(*arguments, refusal=None, program=cluster.BUSBAR):
+    done = attempt(*arguments, program=program)
     check((done.returncode == 0) == (refusal is None) and (refusal or "") in done.stdout + done.stderr, done.stdout, done.stderr)
     return done.stdout
 
@@ -74,7 +74,7 @@ class Edge(cluster.Node):
 
     def join(self, token, refusal=None):
         options = ["--config", self.file, "--data", self.data, "--listen", f"{HOST}:{self.api}", "--admin-listen", f"{HOST}:{self.admin}"]
-        if key := re.search(r"KEY_ID=(\S+) \w+=(\S+)", busbar("join", token, *options, refusal=refusal)):
+        if key := re.search(r"KEY_ID=(\S+) \w+=(\S+)", busbar("join", token, *options, refusal=refusal, program=self.program)):
             self.key = key.groups()
             text = self.file.read_text().replace("  roots:", "  reloadSeconds: 1\n  roots:")
             extra = {**super().configuration, "monitoring": {"host": HOST, "port": self.monitoring}}

@@ -112,6 +112,9 @@ def releases():
 
 hub = lone_hub()
 events = hub.client("events", A)
-shop = Edge("shop").join(invite(hub, "shop", B, "--label", "kind=shop")).start()
+shop = Edge("shop")
+if sys.argv[1] == "releases":
+    shop.program = sys.argv[2]
+shop.join(invite(hub, "shop", B, "--label", "kind=shop")).start()
 until("the edge has reported", lambda: listed(hub, "shop").get("keptLetters") == 0)
 {"removal": removal, "typo": typo, "releases": releases}[sys.argv[1]]()

@@ -106,7 +106,7 @@ class SmallDisk:
 
     def fill(self, megabytes=0):
         """Leaves so much free; by default, nothing."""
-        with open(self.filler, "wb", buffering=0) as file, contextlib.suppress(OSError):
+        with open(self.filler, "ab", buffering=0) as file, contextlib.suppress(OSError):
             while not megabytes or self._free() > megabytes:
                 file.write(b"\0" * (1 << 20))
 
