@@ -112,6 +112,9 @@ if os.environ.get("BUSBAR_LONG"):
     host.run("busbar config set quotas.queues 70")
 
 part("a cell that is down hides nothing of the other, and prevents a drift")
+# A crashed member's store lacks its last seconds, which may include the tenants.
+host.run("systemctl restart busbar@hub")
+until("both cells serve", is_up, 60)
 host.kill("hub")
 equal([(one["cell"], "result" in one, "error" in one) for one in ask("cell status")["cells"]], [("hub", False, True), ("hub-b", True, False)])
 listed = fails("tenant list", "cell hub:")
