@@ -3,7 +3,9 @@
 import json
 import os
 import pty
+import shutil
 import subprocess
+import time
 
 import harness
 from cluster import BUSBAR, Node, issue
@@ -197,6 +199,33 @@ def test_explain_follows_an_event_behind_a_failed_one_of_its_group():
     until("explain names the first", lambda: f"waits for event {first}" in busbar(team, "explain", second))
     webhook.refuses = lambda _: False
     until("explain shows the delivery", lambda: "has taken the event" in busbar(team, "explain", second))
+
+
+def test_a_rewind_after_a_restore_is_no_duplicate():
+    node = start_node()
+    team, data, copy = Tenant(node, A), f"{node.directory}/data", f"{node.directory}/copy"
+    bus = result(team, "bus", "create", "orders", "--retention", "1d")["bus"]
+    busbar(team, "bus", "publish", "orders", *SHOP, '{"order": 1}')
+    harness.make_queue(team.client("sqs"), A, "replayed")
+    team("events:PutRule", Name="replayed", EventPattern='{"replay-name": [{"exists": true}]}')
+    team("events:PutTargets", Rule="replayed", Targets=[{"Id": "t", "Arn": harness.queue_arn(A, "replayed")}])
+    invoke = {"TargetArn": bus_arn(A, "default"), "RoleArn": f"arn:aws:iam::{A}:role/forward"}
+    team("eventbridgev2:CreateSubscriber", Name="forward", EventBusArn=bus, InvokeConfiguration=invoke)
+    node.stop()
+    shutil.copytree(data, copy)
+
+    def rewind():
+        node.start()
+        busbar(team, "subscription", "rewind", "forward", "--to", "start")
+        name = json.loads(receive(team.client("sqs"), "replayed")["Body"])["replay-name"]
+        node.stop()
+        return name
+
+    first = rewind()
+    shutil.rmtree(data)
+    shutil.copytree(copy, data)
+    until("the next second", lambda: time.time() >= int(first.split("-")[1]) + 1)
+    assert rewind() != first
 
 
 def test_dlq_takes_the_name_of_a_subscription():
