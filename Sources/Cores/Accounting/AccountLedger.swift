@@ -25,10 +25,16 @@ public final class AccountLedger {
         set { node.hasSeveralAccounts = newValue }
     }
 
-    /// The number of accounts that have a reserve on the disk.
+    /// The number of this cell's accounts. Each has a reserve on the disk.
     package var hostedAccounts: Int {
         get { node.hostedAccounts }
         set { node.hostedAccounts = newValue }
+    }
+
+    /// The number of accounts in the other cells on this machine. They have reserves on the same disk.
+    package var neighbouringAccounts: Int {
+        get { node.neighbouringAccounts }
+        set { node.neighbouringAccounts = newValue }
     }
 
     /// Bytes of the kept letters of all accounts.

@@ -103,7 +103,7 @@ extension AccountUsage {
         if limit == nil, node.isShared(by: account), let free = node.freeBytes {
             limit = max(DiskRoom.maximumReserve, (used + free + node.exemptBytes) / 2)
         }
-        guard node.hostedAccounts > 1, let room = node.room else { return limit }
+        guard node.accountsOnDisk > 1, let room = node.room else { return limit }
         return min(limit ?? .max, max(room.reserve - other, used + room.open))
     }
 
@@ -121,7 +121,7 @@ extension AccountUsage {
     /// The first bytes of each subscriber may use the owner's reserve, so that a bus works on a disk that others have filled.
     func excess(inSmallShare more: Int) -> QuotaExcess? {
         let used: Int = ownBytes + archivedBytes + smallShareBytes
-        guard node.hostedAccounts > 1, used + more > node.knownReserve, let room = node.room,
+        guard node.accountsOnDisk > 1, used + more > node.knownReserve, let room = node.room,
             used + more > room.reserve, more > room.open,
             !relievesDisk(lacking: more - room.open, of: used, storing: more)
         else { return nil }

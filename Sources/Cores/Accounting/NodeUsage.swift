@@ -33,6 +33,11 @@ final class NodeUsage {
     var hostedAccounts: Int = 1 {
         didSet { knownReserve = 0 }
     }
+    var neighbouringAccounts: Int = 0 {
+        didSet { knownReserve = 0 }
+    }
+    /// The number of accounts that have a reserve on the disk.
+    var accountsOnDisk: Int { max(1, hostedAccounts) + neighbouringAccounts }
     /// The reserve of each account at the latest look. An account with less needs no further one.
     private(set) var knownReserve: Int = 0
     var queues = 0
@@ -97,7 +102,7 @@ final class NodeUsage {
 
     /// Nil if the free space is unknown.
     var room: DiskRoom? {
-        let room: DiskRoom? = freeBytes.map { DiskRoom(free: $0, used: usedBytes, accounts: max(1, hostedAccounts)) }
+        let room: DiskRoom? = freeBytes.map { DiskRoom(free: $0, used: usedBytes, accounts: accountsOnDisk) }
         knownReserve = room?.reserve ?? 0
         return room
     }

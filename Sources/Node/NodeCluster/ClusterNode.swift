@@ -1,3 +1,4 @@
+import Accounting
 import Assembly
 import Cluster
 import Delivery
@@ -42,6 +43,10 @@ package final class ClusterNode {
     /// What the address book knew at the start.
     var remembered: [RemoteCell] = []
     package var onNeighbours: () -> Void = {}
+    /// The other cells of this node's group. They run on the same machines, and so share its disk.
+    package var siblingCells: Set<CellIdentity> = [] {
+        didSet { if siblingCells != oldValue { reserveSpaceForSiblings() } }
+    }
     /// Gossip remembers a retired cell for days, but operators and their tools need not see it.
     package var isRetired: (CellIdentity) -> Bool = { _ in false }
     package let absenceWatch: AbsenceWatch = AbsenceWatch()
@@ -187,6 +192,11 @@ package final class ClusterNode {
         onNeighbours()
     }
 
+    private func reserveSpaceForSiblings() {
+        let count: Int? = siblingCells.isEmpty ? nil : gossip?.driver.directory.accountCount(of: siblingCells)
+        router.ledger.neighbouringAccounts = count ?? 0
+    }
+
     /// Takes part in gossip through an open socket.
     ///
     /// - Throws: what is wrong with the certificate, the key ring or the node's description of itself.
@@ -204,6 +214,7 @@ package final class ClusterNode {
         gossip.pressure = { [receiver] in receiver.pressure }
         gossip.onReturn = { [weak self] in self?.isBack($0) }
         gossip.onMembers = { [weak self] in self?.onNeighbours() }
+        gossip.onDirectory = { [weak self] in self?.reserveSpaceForSiblings() }
         learned.gossip = gossip
         self.gossip = gossip
         gossip.start()

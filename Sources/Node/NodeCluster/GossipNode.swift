@@ -29,6 +29,8 @@ package final class GossipNode {
     var onReturn: (Member) -> Void = { _ in }
     /// Called when a node has joined, gone or changed.
     var onMembers: () -> Void = {}
+    /// Called when the directory of accounts has changed.
+    var onDirectory: () -> Void = {}
     /// The load of this node, 0 to 255.
     var pressure: () -> UInt8 = { 0 }
 
@@ -114,7 +116,8 @@ package final class GossipNode {
             if let member = event.returned { onReturn(member) }
             switch event {
             case .joined, .suspected, .recovered, .died, .left, .ejected, .changed: onMembers()
-            case .directory, .alarm, .leaveCompleted: break
+            case .directory: onDirectory()
+            case .alarm, .leaveCompleted: break
             }
         }
         driver.start(seeds: place.settings.seeds)

@@ -300,6 +300,26 @@ private struct Scene {
         #expect(taken[0] >= megabytes << 20 * 5 / 8 - step, "a small disk stays useful")
     }
 
+    /// Each account is alone in its cell, and in turn takes all that it may.
+    @Test(arguments: [100, 640, 20_000], [2, 3])
+    func cellsOnOneDiskLeaveReservesForEachOther(megabytes: Int, cells: Int) throws {
+        var free = megabytes << 20
+        let step = 64 << 10
+        let taken = try (0..<cells).map { index in
+            let ledger = AccountLedger(clock: VirtualShard())
+            ledger.neighbouringAccounts = cells - 1
+            ledger.capacity.freeBytes = { UInt64(free) }
+            let usage = ledger[try #require(AccountID("\(100_000_000_000 + index)"))]
+            while free >= step, usage.excess(storing: step) == nil {
+                free -= step
+                usage.store(step)
+            }
+            return usage.ownBytes
+        }
+        #expect(taken.allSatisfy { $0 >= 1 << 20 } && free > 0, "\(taken)")
+        #expect(taken[0] >= megabytes << 20 * 5 / 8 - step, "a small disk stays useful")
+    }
+
     @Test func aQuotaDoesNotReachIntoTheReservesOfOthers() throws {
         let scene = try Scene([.storedMegabytes: 10_000])
         scene.ledger.hostedAccounts = 2

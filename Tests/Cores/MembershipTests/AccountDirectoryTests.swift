@@ -41,6 +41,19 @@ import Testing
         #expect(alarms.isEmpty)
     }
 
+    @Test func theAccountsOfACellCountOnce() throws {
+        var directory = AccountDirectory()
+        let others = try ["777700000001", "777700000002"].map { try #require(AccountID($0)) }
+        for node in [wildcardWest, TestCluster.identity("w0", cell: "west")] {
+            _ = directory.update(node, presence(node, others))
+        }
+        _ = directory.update(east, presence(east, [first]))
+        let cells = [CellIdentity(of: wildcardWest), CellIdentity(of: east)]
+        #expect(directory.accountCount(of: [cells[0]]) == 2 && directory.accountCount(of: Set(cells)) == 3)
+        _ = directory.update(east, nil)
+        #expect(directory.accountCount(of: [cells[1]]) == 0)
+    }
+
     @Test func aNamedAccountBeatsAWildcardWhateverTheOrder() {
         for order in [[wildcardWest, east], [east, wildcardWest]] {
             var directory = AccountDirectory()

@@ -19,6 +19,12 @@ import Testing
         #expect(GroupScope(listed: ["hub", "hub-b"], record: nil).names == ["hub", "hub-b"])
     }
 
+    @Test func onlyTheCellsOfTheGroupAreSiblings() {
+        let known = record(["hub": .active, "hub-b": .removed, "hub-c": .leaving])
+        #expect(known.siblings(of: "hub") == ["hub-c"] && known.siblings(of: "hub-c") == ["hub"])
+        #expect(known.siblings(of: "hub-b").isEmpty && known.siblings(of: "west").isEmpty)
+    }
+
     private func statement(ofEdge number: Int, changed: Int64 = 1, isRemoved: Bool = false) -> RegistryStatement {
         let edge = GroupBook.Edge(key: "k", accounts: ["\(700_000_000_000 + number)"], retentionHours: 336)
         return RegistryStatement(

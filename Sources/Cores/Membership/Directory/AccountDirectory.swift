@@ -60,6 +60,16 @@ public struct AccountDirectory: Equatable, Sendable {
     /// The number of hosted accounts.
     public var accountCount: Int { hosts.count }
 
+    /// The number of accounts that some cells claim. An account that moves between them may count twice.
+    package func accountCount(of cells: Set<CellIdentity>) -> Int {
+        var counts: [CellIdentity: Int] = [:]
+        for case let presence? in presences {
+            let cell: CellIdentity = CellIdentity(of: presence.node.identity)
+            if cells.contains(cell) { counts[cell] = max(counts[cell] ?? 0, presence.accounts.count) }
+        }
+        return counts.values.reduce(0, +)
+    }
+
     /// The hosted accounts, in order.
     public var accounts: [AccountID] { hosts.keys.sorted() }
 

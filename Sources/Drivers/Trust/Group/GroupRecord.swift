@@ -54,6 +54,9 @@ package struct GroupRecord: Codable, Equatable, Sendable {
     /// The cells that are not removed, in order.
     package var names: [String] { cells.filter { $0.state != .removed }.map(\.name) }
 
+    /// The other cells on the machines of a cell; none if that is not in the group.
+    package func siblings(of cell: String) -> [String] { names.contains(cell) ? names.filter { $0 != cell } : [] }
+
     /// Nil for a cell that has never been in the group.
     package func state(of cell: String) -> Cell.State? { cells.first { $0.name == cell }?.state }
 

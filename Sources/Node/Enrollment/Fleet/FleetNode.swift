@@ -109,7 +109,10 @@ package final class FleetNode {
         member = control
         reporter = uplink == nil ? nil : EdgeReporter(cluster, plane, renewal: control?.renewal)
         node.reporter = reporter
-        plane.group.onEdgeNews = { [weak self] in self?.prompter.prompt() }
+        plane.group.onEdgeNews = { [weak self] in
+            self?.prompter.prompt()
+            self?.noteSiblingCells()
+        }
         facts.onChange = { [weak self] in self?.prompter.prompt() }
         plane.guardrails.onEdgeNews = { [weak self] in
             self?.prompter.prompt()
@@ -154,6 +157,7 @@ package final class FleetNode {
         view.listMembers = members
         view.trail = audit
         member?.start()
+        noteSiblingCells()
         schedule(after: .seconds(1))
         let ready: EventLoopPromise<Void> = side.eventLoop.makePromise()
         side.eventLoop.scheduleTask(in: .seconds(1)) { ready.succeed(()) }
@@ -178,6 +182,12 @@ package final class FleetNode {
         rollouts?.stop()
         if let timer { cluster.router.clock.cancel(timer) }
         for each in [links] + otherLinks { _ = each.close(within: .zero) }
+    }
+
+    private func noteSiblingCells() {
+        let own: CellIdentity = CellIdentity(of: cluster.identity)
+        let names: [String] = plane.group.record?.siblings(of: own.cell) ?? []
+        cluster.siblingCells = Set(names.map { CellIdentity(authority: own.authority, cell: $0) })
     }
 
     private func schedule(after delay: Duration) {
