@@ -209,7 +209,8 @@ extension EventService {
     }
 
     private func set(_ state: Rule.State, of request: Request<RuleAddress, Void>, _ answer: @escaping Respond) {
-        catalog.updateRule(request.address.name, on: request.address.bus, by: request.call.caller.account) { rule in
+        let (address, editor): (RuleAddress, AccountID) = (request.address, request.call.caller.account)
+        catalog.updateRule(address.name, on: address.bus, by: editor, usesReserve: state == .disabled) { rule in
             var rule = rule
             rule.state = state
             return rule

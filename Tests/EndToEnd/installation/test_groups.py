@@ -18,6 +18,13 @@ def test_a_group_loses_a_host_and_gains_a_cell_under_load(workspace):
 
 
 @pytest.mark.long
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.deadline(800)
+def test_the_cells_of_a_group_share_a_small_disk(workspace):
+    workspace.script("group_disk.py")
+
+
+@pytest.mark.long
 @pytest.mark.former_release
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_800)

@@ -359,15 +359,27 @@ private final class SceneAuthority: CellAuthorityPort {
         let scene = try cluster()
         let keeper: FactKeeper = try scene["hub"].keeper
         let east = try scene["east"]
-        east.store.faults.isFull = true
+        east.store.faults.isFailing = true
         try scene.sign([], at: "hub")
         scene.run(2)
         #expect(east.keeper.revocations.digest == keeper.revocations.digest)
         #expect(keeper.lagging.map(\.cell) == [FactScene.east])
         #expect(keeper.lagging.first?.problem.hasPrefix("it cannot store them") == true)
-        east.store.faults.isFull = false
+        east.store.faults.isFailing = false
         scene.run(20)
         #expect(keeper.lagging.isEmpty && !east.keeper.revocations.isUnsaved)
+    }
+
+    @Test func fullDisksStoreAList() throws {
+        let scene = try cluster()
+        let (hub, east) = (try scene["hub"], try scene["east"])
+        for site in [hub, east] { site.store.faults.isFull = true }
+        let former = hub.keeper.revocations.digest
+        try scene.sign([], at: "hub")
+        scene.run(2)
+        #expect(hub.keeper.revocations.digest != former && hub.keeper.lagging.isEmpty)
+        #expect(east.keeper.revocations.digest == hub.keeper.revocations.digest)
+        #expect(!hub.keeper.revocations.isUnsaved && !east.keeper.revocations.isUnsaved)
     }
 
     @Test func blockedDatagramsAreNamedAndADeadNodeIsNot() throws {

@@ -100,14 +100,22 @@ import Testing
         #expect(try binding() == ["\(a)", "\(b)", "o-acme", "o-acme/", "o-acme/r-1/", "o-other"])
     }
 
+    @Test func aFullDiskStoresAGuardrail() {
+        let store = MemoryStore(schedule: shard.post)
+        let keeper = single(on: store)
+        store.faults.isFull = true
+        #expect(outcome { keeper.put(guardrail("one"), completion: $0) } == "changed")
+        #expect(single(on: store).book.guardrails.guardrails.count == 1)
+    }
+
     @Test func aRefusedChangeIsNotInForce() {
         let store = MemoryStore(schedule: shard.post)
         let keeper = single(on: store)
         #expect(outcome { keeper.put(guardrail("a b"), completion: $0) }.contains("the name of a guardrail"))
-        store.faults.isFull = true
+        store.faults.isFailing = true
         #expect(outcome { keeper.put(guardrail("one"), completion: $0) }.hasPrefix("nothing is changed"))
         #expect(keeper.book.guardrails.isEmpty)
-        store.faults.isFull = false
+        store.faults.isFailing = false
         for number in 1...GuardrailSet.maximumCount {
             #expect(outcome { keeper.put(guardrail("g\(number)"), completion: $0) } == "changed")
         }

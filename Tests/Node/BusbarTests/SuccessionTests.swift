@@ -147,10 +147,10 @@ import Testing
         let scene = try FactScene()
         try scene.start("west-1", at: "west")
         let west = try scene["west"]
-        west.store.faults.isFull = true
+        west.store.faults.isFailing = true
         #expect(try scene.offer(scene.succession(of: "hub-1", second), to: "west") == nil)
         #expect(west.keeper.successions.isUnsaved && west.trust.incarnations.others.count == 1)
-        west.store.faults.isFull = false
+        west.store.faults.isFailing = false
         scene.run(6)
         try scene.start("west-1", at: "west")
         #expect(try scene["west"].rows.others["\(hub)"]?.incarnation == second)

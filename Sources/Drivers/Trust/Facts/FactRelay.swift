@@ -143,7 +143,7 @@ package final class FactRelay<Facts: FactSet> {
         guard isUnsaved else { return completion(nil) }
         let rows: [ConfigurationChange] = set.changes(from: stored)
         assert(rows.allSatisfy { $0.key.hasPrefix(Facts.kind.prefix) }, "a kind of facts writes only its own rows")
-        store.configure(rows) { [self, image = set.image] result in
+        store.configure(rows.usingReserve) { [self, image = set.image] result in
             if case .failure(let error) = result { return completion(error) }
             stored = image
             completion(nil)

@@ -154,10 +154,8 @@ package final class Issuer {
         write(changes + [registry.set(record)], completion: completion)
     }
 
-    /// A full disk takes these small rows. Otherwise certificates would expire, or be revoked after a grant has ended, without
-    /// a renewal.
     func write(_ changes: [ConfigurationChange], completion: @escaping ((any Error)?) -> Void = { _ in }) {
-        store.keep(changes.usingReserve) { [log = ports.log] error in
+        store.keep(changes) { [log = ports.log] error in
             if let error { log.warning("the registry cannot be stored", ["error": "\(error)"]) }
             completion(error)
         }

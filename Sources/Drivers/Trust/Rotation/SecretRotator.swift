@@ -171,7 +171,7 @@ package final class SecretRotator {
             // With the time, a cell that was restored from a backup repeats no version.
             next.version = max(max(given, changed.version) + 1, clock.wall.milliseconds)
             let change: ConfigurationChange = ConfigurationChange(key: Self.row, value: Array("\(next.version)".utf8))
-            store.configure([change]) { [self, next] result in
+            store.configure([change].usingReserve) { [self, next] result in
                 if case .failure(let error) = result {
                     return completion(RotationRefusal(error.message, isTemporary: true))
                 }

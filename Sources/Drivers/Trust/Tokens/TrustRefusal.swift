@@ -45,9 +45,11 @@ extension [UInt8] {
 
 extension StorePort {
     /// Stores changes. Without any, it completes at once.
+    ///
+    /// A full disk takes them. They are small, only operators and nodes cause them, and access must be revocable at any time.
     func keep(_ changes: [ConfigurationChange], completion: @escaping ((any Error)?) -> Void) {
         guard !changes.isEmpty else { return completion(nil) }
-        configure(changes) { result in
+        configure(changes.usingReserve) { result in
             if case .failure(let error) = result { completion(error) } else { completion(nil) }
         }
     }

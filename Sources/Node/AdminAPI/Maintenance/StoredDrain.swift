@@ -20,7 +20,7 @@ package final class StoredDrain {
     func set(_ drain: Bool, completion: @escaping (StoreError?) -> Void) {
         let value = drain ? Array(members().map { String($0) }.joined(separator: " ").utf8) : nil
         if drain { isSet = true }
-        store.configure([ConfigurationChange(key: Self.key, value: value)]) { [self] result in
+        store.configure([ConfigurationChange(key: Self.key, value: value)].usingReserve) { [self] result in
             if case .failure(let error) = result { return completion(error) }
             isSet = drain
             completion(nil)

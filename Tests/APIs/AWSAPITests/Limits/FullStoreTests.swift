@@ -20,6 +20,8 @@ import Testing
         #expect(scene.events("CreateEventBus", #"{"Name":"b"}"#).code == "ThrottlingException")
         let send = #"{"QueueUrl":"q","MessageBody":"m"}"#
         #expect(scene.queues("SendMessage", send).code == "com.amazonaws.sqs#RequestThrottled")
+        #expect(scene.events("DisableRule", #"{"Name":"r"}"#).status == 200)
+        #expect(scene.events("EnableRule", #"{"Name":"r"}"#).code == "ThrottlingException")
         scene.store.faults.isFull = false
         #expect(scene.events("PutEvents", put).status == 200)
     }
