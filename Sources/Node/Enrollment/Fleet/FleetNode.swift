@@ -109,6 +109,11 @@ package final class FleetNode {
         member = control
         reporter = uplink == nil ? nil : EdgeReporter(cluster, plane, renewal: control?.renewal)
         node.reporter = reporter
+        connect()
+    }
+
+    /// Follows the control plane, and serves the requests of edges.
+    private func connect() {
         plane.group.onEdgeNews = { [weak self] in
             self?.prompter.prompt()
             self?.noteSiblingCells()
