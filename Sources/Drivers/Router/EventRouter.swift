@@ -118,6 +118,7 @@ public final class EventRouter {
     /// Creates a router. Services add themselves to it before ``start(completion:)``.
     package init(_ context: RouterContext) {
         self.context = context
+        context.ledger.hostedAccounts = context.catalog.declared.count
         targets = TargetDispatcher(context)
         intake = BusIntake(context, targets: targets)
         ruleSchedules = RuleSchedules(context)
