@@ -16,6 +16,11 @@ import Testing
         #expect(run(seed).violations == [], "seed \(seed)")
     }
 
+    /// In this world, a member asks for a checkpoint on a connection that a partition has broken without notice.
+    @Test func aDeadConnectionDelaysACheckpointOnlyBriefly() {
+        #expect(run(1077).violations == [])
+    }
+
     @Test func worldOfOneSeedDoneTwiceEndsWithTheSameNumber() {
         let first = run(7)
         #expect(first == run(7))

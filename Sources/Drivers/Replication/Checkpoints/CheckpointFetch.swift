@@ -14,7 +14,8 @@ final class CheckpointFetch {
 
     private static let maximumInFlightBytes: Int = 8 << 20
     private static let maximumSteps: Int = 8
-    private static let timeout = Duration.seconds(60)
+    /// Without progress, not in total. After a partition, the connection may be dead without notice.
+    private static let timeout: Duration = .seconds(15)
     private static let pause = Duration.seconds(1)
     /// A third of ``CheckpointSource/shortPatience``, so that one reminder may get lost.
     private static let reminderInterval: Duration = CheckpointSource.shortPatience / 3
