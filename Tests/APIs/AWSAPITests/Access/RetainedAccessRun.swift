@@ -113,15 +113,19 @@ struct RetainedAccessRun {
         #expect(marks() == expected.before, comment)
 
         scene.enforce([])
+        var after = expected.after
         if changes.contains(.suspendOwner) {
             scene.cell(of: .owner).router.resume(AccessScene.id(.owner)) { #expect($0 == .success(true)) }
-            scene.wait(1)
+            // Only a resumed owner can remove its Deny. A subscriber that reads until then skips the salary.
+            let skips = changes.contains(.denySalaries) && changes.isDisjoint(with: [.withdraw, .disableKey])
+            scene.wait(skips ? 40 : 1)
+            if skips, !isKeyDenied { after.formIntersection(granted([Self.menu])) }
         }
         try setPolicy(of: bus, grants: true, deniesSalaries: false)
         if hasKey { try scene.must("kms:EnableKey", "'KeyId':'\(try scene.key(of: .owner))'") }
         if isKeyDenied { _ = resume(arn) }
         scene.wait(40)
-        #expect(marks() == expected.after, comment)
+        #expect(marks() == after, comment)
         #expect(Party.allCases.flatMap(scene.keptQueues) == [], comment)
         guard subscriber == .other, let limit else { return }
         let views = [
