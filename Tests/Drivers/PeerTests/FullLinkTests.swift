@@ -135,9 +135,11 @@ import Testing
         Drain(way: .toEdge, kilobits: 2_000, events: 1_500, bytes: 1_000, startSeconds: 4),
         Drain(way: .toEdge, kilobits: 128, roundTrip: 4_000, events: 700, bytes: 1_000, startSeconds: 30),
         Drain(way: .betweenCells, kilobits: 20_000, events: 1_200, bytes: 12_000, startSeconds: 7),
+        Drain(way: .fromEdge, kilobits: 128, roundTrip: 4_000, events: 700, bytes: 1_020, startSeconds: 30),
+        Drain(way: .toEdge, kilobits: 512, roundTrip: 4_000, events: 2_500, bytes: 1_000, startSeconds: 40),
     ]
 
-    @Test(arguments: drains.prefix(TestScale.count(2, long: 5))) func aBacklogFillsItsLink(drain: Drain) {
+    @Test(arguments: drains.prefix(TestScale.count(2, long: 7))) func aBacklogFillsItsLink(drain: Drain) {
         let pair = Pair(drain.way, kilobits: drain.kilobits, roundTrip: drain.roundTrip)
         pair.makeBacklog(drain.events, bytes: drain.bytes)
         pair.scene.run(.seconds(drain.startSeconds))
@@ -184,6 +186,18 @@ import Testing
         let before = pair.unsent
         pair.run { pair.forwarder.cells.first?.trouble != nil }
         #expect(pair.unsent > before, "what waited has gone back unsent")
+        pair.mend()
+        pair.finish()
+    }
+
+    @Test func largeEventsDoNotWaitForATimeoutEach() {
+        let pair = Pair(.betweenCells, kilobits: 2_000)
+        pair.makeBacklog(200, bytes: 20_000)
+        pair.run { pair.arrived >= 20 && pair.forwarder.cells.first?.waiting ?? 0 >= 40 }
+        pair.cut()
+        let (unsent, failures) = (pair.unsent, pair.failuresOfLink)
+        pair.run { pair.failuresOfLink != failures }
+        #expect(pair.unsent >= unsent + 40, "what waited has gone back unsent")
         pair.mend()
         pair.finish()
     }

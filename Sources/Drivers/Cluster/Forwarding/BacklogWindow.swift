@@ -41,7 +41,12 @@ struct BacklogWindow {
     var needsGaps: Bool { roundTrip.map { $0 >= Self.shortRoundTrip } ?? true }
 
     /// The size of the next request before compression. A new event cannot pass a request that has left.
-    var requestBytes: Int { Int(Double(max(Self.leastRequestBytes, bytes / 4)) * ratio) }
+    ///
+    /// Sending it takes at most half of the queueing that is aimed at. Otherwise that time would pass for a queue on a long path.
+    var requestBytes: Int {
+        let queuedShare: Double = roundTrip.map { min(0.5, Self.slack(over: $0) / ($0 + Self.slack(over: $0))) } ?? 0.5
+        return Int(Double(max(Self.leastRequestBytes, Int(Double(bytes) * queuedShare / 2))) * ratio)
+    }
 
     /// Records a request of `count` bytes, which had `plainBytes` before compression.
     mutating func send(_ count: Int, plainBytes: Int, now: Duration) -> Flight {
@@ -60,7 +65,7 @@ struct BacklogWindow {
         let time: Duration = max(.milliseconds(1), now - flight.sentAt)
         let base: Duration = flight.ahead == 0 ? time : min(time, roundTrip ?? time)
         roundTrip = base
-        let slack: Duration = min(max(base, Self.queueing.lowerBound), Self.queueing.upperBound)
+        let slack: Duration = Self.slack(over: base)
         let aim: Duration = base + slack
         let carried: Double = Double(flight.ahead + flight.bytes)
         guard time <= aim else { return shrink(to: Int(carried * (aim / time)), after: flight, now: now) }
@@ -68,6 +73,10 @@ struct BacklogWindow {
         // A link without a queue may have any bandwidth, so the window at least doubles.
         let growth: Double = min(Self.fastestGrowth, max(aim / time, 1 + (aim - time) / slack))
         bytes = max(bytes, Int(carried * growth))
+    }
+
+    private static func slack(over roundTrip: Duration) -> Duration {
+        min(max(roundTrip, queueing.lowerBound), queueing.upperBound)
     }
 
     /// If responses stay late, the cause may be a longer path instead of a queue. After two round trips, the window therefore loses at

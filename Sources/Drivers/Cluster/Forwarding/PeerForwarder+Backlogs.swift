@@ -75,8 +75,8 @@ extension PeerForwarder {
     /// when it is back. That counts as no attempt, so they keep their sequence, in which they compress best.
     func returnWaiting(behind request: PeerRequest, after failure: ForwardFailure) {
         guard clock.now - request.batch.began >= Self.slowFailure else { return }
-        var items: [Item] = request.lane.batcher.removeBacklog()
-        if failure.code == .unreachable, !failure.mayHaveArrived { items += request.lane.batcher.removeNew() }
+        let isUnreachable: Bool = failure.code == .unreachable && !failure.mayHaveArrived
+        let items: [Item] = request.lane.removeWaiting(includingNew: isUnreachable)
         let text: String = "The event was not sent, because an earlier request has failed: \(failure.message)"
         for item in items {
             // A caller that waits is told the cause, and is not asked to slow down.

@@ -43,6 +43,20 @@ extension PeerForwarder.Lane {
             : batcher.add(item, of: account, bytes: size, isBacklog: item.isBacklog)
     }
 
+    /// Removes and returns the waiting events of backlogs, both small and large.
+    func removeWaiting(includingNew: Bool) -> [PeerForwarder.Item] {
+        var removed: [PeerForwarder.Item] = batcher.removeBacklog()
+        if includingNew { removed += batcher.removeNew() }
+        for item in large.queue.removeAll() {
+            switch includingNew || item.isBacklog ? .refused : add(item) {
+            case .taken: break
+            case .evicting(let others): removed += others
+            case .refused: removed.append(item)
+            }
+        }
+        return removed
+    }
+
     /// How slow the link is, in words; nil unless events are waiting for that reason.
     func slowness(at now: Timestamp) -> String? {
         if let text = large.sender.slowness { return text }
