@@ -1,4 +1,5 @@
 import PeerProtocol
+import SansIO
 
 package struct ArrivingEvent {
     /// The event as the store holds it: a head, then the envelope.
@@ -46,6 +47,6 @@ package struct EventKind {
 
     /// Compares bytes, because Swift treats some strings with different bytes as equal.
     package func isSame(as other: EventKind) -> Bool {
-        source.utf8.elementsEqual(other.source.utf8) && detailType.utf8.elementsEqual(other.detailType.utf8)
+        TextKey(source) == TextKey(other.source) && TextKey(detailType) == TextKey(other.detailType)
     }
 }

@@ -23,10 +23,18 @@ package struct FieldSample {
     fileprivate var fields: [UInt64] = []
     fileprivate var types: [UInt64: FieldTypes] = [:]
 
+    private static let separator: [UInt8] = [UInt8(ascii: ".")]
+    /// Enough for most events, so that nothing is allocated again while one is read.
+    private static let usualFields: Int = 48
+    private static let usualDepth: Int = 8
+
     /// Nil unless the bytes from `start` on are JSON.
     package init?(_ bytes: [UInt8], from start: Int) {
         do throws(JSONError) { try read(JSONReader(bytes, from: start)) } catch { return nil }
     }
+
+    /// The number of pairs of a field and a type.
+    fileprivate var typeCount: Int { types.values.reduce(0) { $0 + $1.rawValue.nonzeroBitCount } }
 
     func types(of name: TextKey) -> FieldTypes { types[Fingerprint.of(name.text.utf8)] ?? [] }
 
@@ -34,14 +42,20 @@ package struct FieldSample {
         var reader: JSONReader = start
         // The fields of the containers that have begun; nil for the event itself.
         var open: [UInt64?] = []
+        open.reserveCapacity(Self.usualDepth)
+        fields.reserveCapacity(Self.usualFields)
+        types.reserveCapacity(Self.usualFields)
         while case var token = try reader.next(), token.kind != .end {
             var field: UInt64? = open.last ?? nil
             if token.kind == .key {
-                let key: [UInt8] = JSONStrings.utf8(reader.bytes, token)
-                field = field.map { Fingerprint.of([UInt8(ascii: ".")] + key, after: $0) } ?? Fingerprint.of(key)
+                let key: ArraySlice<UInt8> =
+                    token.hasEscapes ? JSONStrings.utf8(reader.bytes, token)[...] : reader.bytes[token.range]
+                let parent: UInt64? = field.map { Fingerprint.of(Self.separator, after: $0) }
+                field = parent.map { Fingerprint.of(key, after: $0) } ?? Fingerprint.of(key)
                 token = try reader.next()
             }
-            var type: FieldTypes = []
+            // The literal of an empty set would take as long as all the rest.
+            var type: FieldTypes?
             switch token.kind {
             case .objectEnd, .arrayEnd: open.removeLast()
             case .arrayStart: open.append(field)
@@ -54,9 +68,12 @@ package struct FieldSample {
             case .null: type = .null
             case .key, .end: break
             }
-            guard let field, !type.isEmpty else { continue }
-            if types[field] == nil { fields.append(field) }
-            types[field, default: []].formUnion(type)
+            guard let field, let type else { continue }
+            if let former = types.updateValue(type, forKey: field) {
+                types[field] = former.union(type)
+            } else {
+                fields.append(field)
+            }
         }
     }
 }
@@ -126,12 +143,12 @@ package struct FieldHistory {
     package mutating func add(_ sample: FieldSample, of name: SampledKind) -> Change {
         var kind: Kind = kinds.removeValue(forKey: name) ?? Kind()
         trackCount -= kind.tracks.count
-        var (change, unknown): (Change, [UInt64: FieldTypes]) = (Change(), sample.types)
-        kind.tracks = kind.tracks.compactMap { former in
-            var track: Track = former
+        var (change, foundTracks): (Change, Int) = (Change(), 0)
+        for index in kind.tracks.indices {
+            var track: Track = kind.tracks[index]
             let found: FieldTypes = sample.types[track.field] ?? []
             if found.contains(track.type) {
-                unknown[track.field]?.subtract(track.type)
+                foundTracks += 1
                 change.hasGain = change.hasGain || track.misses >= Self.missesOfLoss
                 (track.run, track.misses) = (min(track.run + 1, Self.reliableRun), 0)
             } else {
@@ -141,13 +158,10 @@ package struct FieldHistory {
             if track.misses == Self.missesOfLoss {
                 change.losses.append(FieldLoss(track.field, was: track.type, now: found))
             }
-            return track.run > 0 || track.trust > 0 ? track : nil
+            kind.tracks[index] = track
         }
-        for field in sample.fields where kind.tracks.count < Self.tracksPerKind {
-            guard let types = unknown[field], !types.isEmpty else { continue }
-            kind.tracks += Self.allTypes.filter(types.contains).map { Track(field: field, type: $0) }
-            change.hasGain = true
-        }
+        kind.tracks.removeAll { $0.run == 0 && $0.trust == 0 }
+        if foundTracks < sample.typeCount, Self.addTracks(of: sample, to: &kind.tracks) { change.hasGain = true }
         samples += 1
         kind.sampled = samples
         trackCount += kind.tracks.count
@@ -159,5 +173,17 @@ package struct FieldHistory {
             kinds[oldest.key] = nil
         }
         return change
+    }
+
+    /// Follows the fields and types that are new in a sample. Returns whether it has added any.
+    private static func addTracks(of sample: FieldSample, to tracks: inout [Track]) -> Bool {
+        var unknown: [UInt64: FieldTypes] = sample.types
+        for track in tracks { unknown[track.field]?.subtract(track.type) }
+        let former: Int = tracks.count
+        for field in sample.fields where tracks.count < tracksPerKind {
+            guard let types = unknown[field] else { continue }
+            tracks += allTypes.filter(types.contains).map { Track(field: field, type: $0) }
+        }
+        return tracks.count > former
     }
 }
