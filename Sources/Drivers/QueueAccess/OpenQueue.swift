@@ -20,11 +20,11 @@ package enum UnfitMessage: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// A message that ``OpenQueue/admit(_:as:)`` has checked.
-package struct AdmittedMessage {
-    package let delivery: QueueDelivery
+/// The messages that ``OpenQueue/admit(_:as:to:)`` has checked, for one write.
+package struct AdmittedMessages {
+    fileprivate var deliveries: [QueueDelivery] = []
 
-    fileprivate init(_ delivery: QueueDelivery) { self.delivery = delivery }
+    package init(capacity: Int) { deliveries.reserveCapacity(capacity) }
 }
 
 /// A queue to which ``QueueEntrance`` lets a writer send.
@@ -55,29 +55,35 @@ package struct OpenQueue {
     }
 
     /// Applies the rules of SendMessage. Invalid characters are escaped in a body of JSON, and replaced in attributes.
-    package func admit(_ given: QueueDelivery, as kind: MessageKind) -> Result<AdmittedMessage, UnfitMessage> {
-        guard let body = MessageCharacters.body(for: given.payload) else { return .failure(.invalidCharacters) }
-        var delivery: QueueDelivery = given
+    ///
+    /// It adds the message to the others, or returns why it is unfit. The message is changed in place, because it is costly to copy.
+    package func admit(_ delivery: inout QueueDelivery, as kind: MessageKind, to admitted: inout AdmittedMessages)
+        -> UnfitMessage?
+    {
+        guard let body = MessageCharacters.body(for: delivery.payload) else { return .invalidCharacters }
         delivery.payload = body
-        for (index, attribute) in given.attributes.enumerated() where !MessageCharacters.areValid(in: attribute.value) {
-            delivery.attributes[index].value = MessageCharacters.replacingInvalid(in: attribute.value)
+        if delivery.attributes.contains(where: { !MessageCharacters.areValid(in: $0.value) }) {
+            delivery.attributes = delivery.attributes.map {
+                ($0.name, MessageCharacters.replacingInvalid(in: $0.value))
+            }
         }
-        if let header = given.traceHeader, !MessageCharacters.areValid(in: header) {
+        if let header = delivery.traceHeader, !MessageCharacters.areValid(in: header) {
             delivery.traceHeader = MessageCharacters.replacingInvalid(in: header)
         }
-        guard delivery.byteCount <= maximumBytes else { return .failure(.tooLarge(limit: maximumBytes)) }
+        guard delivery.byteCount <= maximumBytes else { return .tooLarge(limit: maximumBytes) }
         switch kind {
         case .event where delivery.options != nil: deduplicate(ofSubscriber: &delivery)
         case .event where queue.attributes.deduplicatesByContent: deduplicateByContent(&delivery)
         case .record(let account) where queue.attributes.isFIFO: deduplicate(&delivery, amongPipesOf: account)
         default: break
         }
-        return .success(AdmittedMessage(delivery))
+        admitted.deliveries.append(delivery)
+        return nil
     }
 
     /// Writes all messages or none, as ``QueueDriver/deliver(_:to:settling:finishing:mayRepeat:payer:isDurable:row:completion:)`` describes.
     package func write(
-        _ messages: [AdmittedMessage],
+        _ messages: AdmittedMessages,
         settling: [DeliveryRef] = [],
         finishing: [ParkedRef] = [],
         mayRepeat: Bool = false,
@@ -87,7 +93,7 @@ package struct OpenQueue {
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         driver.deliver(
-            messages.map { $0.delivery },
+            messages.deliveries,
             to: queue.arn,
             settling: settling,
             finishing: finishing,

@@ -7,13 +7,6 @@ import SansIO
 import StorePorts
 
 final class QueueTarget: TargetKind {
-    /// What an attempt sends.
-    private struct Message {
-        /// The index of the attempt.
-        var index: Int
-        var message: AdmittedMessage
-    }
-
     static let name = "queues (sqs)"
     static let action: String = DeliveryAuthorizer.sendMessage
     static var backpressure: Backpressure? { .remoteCells }
@@ -81,8 +74,9 @@ final class QueueTarget: TargetKind {
         case .success(let opened): queue = opened
         case .failure(let refusal): return report(.all(attempts.count, .failed(DeliveryFailure(refusal, by: arn))))
         }
-        var batch: [Message] = []
-        batch.reserveCapacity(attempts.count)
+        var messages: AdmittedMessages = AdmittedMessages(capacity: attempts.count)
+        var indices: [Int] = []
+        indices.reserveCapacity(attempts.count)
         // The records of a pipe that follow a refused one in its FIFO group fail with it.
         var failedGroups: [TextKey: DeliveryFailure] = [:]
         let results = target.takePayloads(of: attempts, host: host) { index, payload in
@@ -96,31 +90,29 @@ final class QueueTarget: TargetKind {
                 acceptedAt: payload.attempt.acceptedAt
             )
             if let failure = form.complete(&delivery, for: payload) { return .failed(failure) }
-            switch queue.admit(delivery, as: kind) {
-            case .success(let message):
-                batch.append(Message(index: index, message: message))
-                return nil
-            case .failure(let unfit):
+            if let unfit = queue.admit(&delivery, as: kind, to: &messages) {
                 if let group { failedGroups[group] = DeliveryFailure(unfit) }
                 return .failed(DeliveryFailure(unfit))
             }
+            indices.append(index)
+            return nil
         }
-        if !batch.isEmpty { send(batch, attempts, to: queue, report: report) }
+        if !indices.isEmpty { send(messages, of: attempts, at: indices, to: queue, report: report) }
         if !results.isEmpty { report(results) }
     }
 
     private func send(
-        _ batch: [Message],
-        _ attempts: [DeliveryAttempt],
+        _ messages: AdmittedMessages,
+        of attempts: [DeliveryAttempt],
+        at indices: [Int],
         to queue: OpenQueue,
         report: @escaping ([DeliveryResult]) -> Void
     ) {
-        let sent = batch.map { attempts[$0.index] }
-        let indices: [Int] = batch.map { $0.index }
+        let sent: [DeliveryAttempt] = indices.count == attempts.count ? attempts : indices.map { attempts[$0] }
         let all = { (outcome: DeliveryOutcome) in indices.map { DeliveryResult($0, outcome) } }
         let row: QueueSend.Row? = sent.contains { $0.source == .log } ? host.subscribers.position(sent) : nil
         queue.write(
-            batch.map { $0.message },
+            messages,
             settling: sent.settling,
             finishing: sent.finishing,
             mayRepeat: sent.contains(where: \.mayRepeat),
@@ -145,10 +137,10 @@ final class QueueTarget: TargetKind {
         case .success(let queue):
             return target.foresee(event, at: host.clock.wall) { bytes in
                 let ref: DeliveryRef = DeliveryRef(event: 0, target: 0)
-                switch queue.admit(QueueDelivery(ref: ref, payload: bytes[...], acceptedAt: .zero), as: kind) {
-                case .success(let message): return .delivered(["a message of \(message.delivery.payload.count) bytes"])
-                case .failure(let unfit): return .failed(DeliveryFailure(unfit))
-                }
+                var delivery: QueueDelivery = QueueDelivery(ref: ref, payload: bytes[...], acceptedAt: .zero)
+                var unsent: AdmittedMessages = AdmittedMessages(capacity: 1)
+                if let unfit = queue.admit(&delivery, as: kind, to: &unsent) { return .failed(DeliveryFailure(unfit)) }
+                return .delivered(["a message of \(delivery.payload.count) bytes"])
             }
         }
     }

@@ -109,18 +109,18 @@ struct TargetLetters: LetterWriter {
     /// Writes to a queue of this cell.
     private func write(_ letters: [DeadLetter], to queue: OpenQueue, completion: @escaping ([LetterRefusal?]) -> Void) {
         var unfit: [LetterRefusal?] = letters.map { _ in nil }
-        var messages: [AdmittedMessage] = []
+        var messages: AdmittedMessages = AdmittedMessages(capacity: letters.count)
         var attempts: [DeliveryAttempt] = []
         let limit: Int? = queue.maximumBytes == .max ? nil : queue.maximumBytes
         for (index, letter) in letters.enumerated() {
-            switch queue.admit(form.message(of: letter, limit: limit), as: .letter) {
-            case .success(let message):
-                messages.append(message)
+            var message: QueueDelivery = form.message(of: letter, limit: limit)
+            if let fault = queue.admit(&message, as: .letter, to: &messages) {
+                unfit[index] = Self.refusal(of: fault)
+            } else {
                 attempts.append(letter.attempt)
-            case .failure(let fault): unfit[index] = Self.refusal(of: fault)
             }
         }
-        guard !messages.isEmpty else { return completion(unfit) }
+        guard !attempts.isEmpty else { return completion(unfit) }
         queue.write(
             messages,
             settling: attempts.settling,

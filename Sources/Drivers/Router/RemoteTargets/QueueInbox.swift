@@ -14,7 +14,7 @@ struct QueueInbox: TargetInbox {
     let action: String = DeliveryAuthorizer.sendMessage
     let isLongRunning: Bool = false
 
-    private typealias Item = (incoming: IncomingDelivery, message: AdmittedMessage)
+    private typealias Item = (incoming: IncomingDelivery, ref: DeliveryRef)
 
     func resource(_ arn: ARN) -> Result<PolicyResource, InboxRefusal> {
         guard let queue = context.resources.queue(arn.description) else { return .failure(InboxRefusal(missing(arn))) }
@@ -33,6 +33,7 @@ struct QueueInbox: TargetInbox {
             return
         }
         var items: [Item] = []
+        var messages: AdmittedMessages = AdmittedMessages(capacity: deliveries.count)
         for incoming in deliveries {
             if let fault = Self.fault(in: incoming, isFIFO: arn.resource.hasSuffix(".fifo")) {
                 incoming.finish(.malformed(fault))
@@ -59,13 +60,14 @@ struct QueueInbox: TargetInbox {
                 event: incoming.message.id.flatMap { MessageID($0) }
             )
             let kind: OpenQueue.MessageKind = Self.kind(of: incoming)
-            switch queue.admit(message.truncated(to: queue.maximumBytes) ?? message, as: kind) {
-            case .success(let admitted): items.append((incoming, admitted))
-            case .failure(.invalidCharacters): incoming.finish(.malformed(MessageCharacters.refusal))
-            case .failure(let unfit): incoming.finish(.tooLarge(unfit.description))
+            if let truncated = message.truncated(to: queue.maximumBytes) { message = truncated }
+            switch queue.admit(&message, as: kind, to: &messages) {
+            case nil: items.append((incoming, message.ref))
+            case .invalidCharacters?: incoming.finish(.malformed(MessageCharacters.refusal))
+            case let unfit?: incoming.finish(.tooLarge(unfit.description))
             }
         }
-        write(items, to: queue)
+        write(messages, of: items, to: queue)
     }
 
     private static func kind(of incoming: IncomingDelivery) -> OpenQueue.MessageKind {
@@ -94,13 +96,13 @@ struct QueueInbox: TargetInbox {
         return entitlement.refusal(of: kept.event.envelope).map { .refusal($0.message.withoutQuotes) }
     }
 
-    private func write(_ items: [Item], to queue: OpenQueue) {
+    private func write(_ messages: AdmittedMessages, of items: [Item], to queue: OpenQueue) {
         guard !items.isEmpty else { return }
         let number = context.writes.begin()
         context.inboxWindow.hold(queue.queue.arnText) { result in
             switch result {
             case .success(let hold):
-                store(items, in: queue) {
+                store(messages, of: items, in: queue) {
                     context.inboxWindow.release(hold)
                     context.writes.end(number)
                 }
@@ -112,9 +114,10 @@ struct QueueInbox: TargetInbox {
         }
     }
 
-    private func store(_ items: [Item], in queue: OpenQueue, then: @escaping () -> Void) {
+    private func store(_ messages: AdmittedMessages, of items: [Item], in queue: OpenQueue, then: @escaping () -> Void)
+    {
         let arn: ARN = queue.queue.arn
-        queue.write(items.map { $0.message }, isDurable: true) { result in
+        queue.write(messages, isDurable: true) { result in
             defer { then() }
             let verdict: PeerVerdict
             switch result {
@@ -134,13 +137,13 @@ struct QueueInbox: TargetInbox {
     private func record(_ items: [Item], in arn: ARN) {
         guard let history = context.history else { return }
         let queue = arn.canonical.description
-        for (incoming, message) in items {
+        for (incoming, ref) in items {
             let id = HistoryKey.id(of: incoming.id, origin: incoming.sender.origin)
             history.note(
                 delivery: id,
                 body: incoming.payload,
                 from: incoming.principal.account,
-                as: message.delivery.ref,
+                as: ref,
                 in: queue
             )
         }

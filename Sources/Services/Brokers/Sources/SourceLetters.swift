@@ -121,11 +121,11 @@ struct SourceLetters {
         case .success(let found): opened = found
         case .failure(let outcome): return completion(outcome)
         }
-        var messages: [AdmittedMessage] = []
+        var messages: AdmittedMessages = AdmittedMessages(capacity: letters.count)
         for letter in letters {
-            switch opened.admit(delivery(of: letter, limit: opened.maximumBytes), as: .letter) {
-            case .success(let message): messages.append(message)
-            case .failure(let unfit): return completion(.refused(unfit.description))
+            var message: QueueDelivery = delivery(of: letter, limit: opened.maximumBytes)
+            if let unfit = opened.admit(&message, as: .letter, to: &messages) {
+                return completion(.refused(unfit.description))
             }
         }
         let write = context.writes.begin()
