@@ -45,6 +45,10 @@ package enum MessageCharacters {
     }
 
     private static func areValid(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+        // Most messages are printable ASCII. Without an early exit, the compiler compares many bytes at once.
+        var highest: UInt8 = 0
+        for byte in bytes { highest = max(highest, byte &- 0x20) }
+        if highest < 0x80 - 0x20 { return true }
         let raw: UnsafeRawBufferPointer = UnsafeRawBufferPointer(bytes)
         var index: Int = 0
         while index < bytes.count {

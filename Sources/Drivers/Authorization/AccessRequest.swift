@@ -68,7 +68,7 @@ public struct AccessRequest: Sendable {
         keys: ConditionValues = []
     ) {
         let partition = resource.region.map(ARN.partition)
-        self.subject = partition.map(subject.named) ?? subject
+        if let partition { self.subject = subject.named(in: partition) } else { self.subject = subject }
         self.action = action
         self.resource = resource.arn
         resourceAccount = resource.account
@@ -76,11 +76,12 @@ public struct AccessRequest: Sendable {
         resourceAliases = resource.aliases
         isInRemoteCell = resource.isInRemoteCell
         hasUnknownAliases = resource.hasUnknownAliases
-        contextAliases = resource.inheritedTags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
+        var aliases: ConditionValues = resource.inheritedTags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) }
         // Principals are declared in the partition `aws`, so a Deny with that name holds in every region.
         if let partition, partition != "aws", subject.name.hasPrefix("arn:") {
-            contextAliases.append(("aws:PrincipalArn", [subject.named(in: "aws").name]))
+            aliases.append(("aws:PrincipalArn", [subject.named(in: "aws").name]))
         }
+        contextAliases = aliases
         self.origin = origin
         self.keys = keys
         region = resource.region

@@ -75,7 +75,12 @@ extension DeliveryAttempt {
 extension Sequence<DeliveryAttempt> {
     /// The references of the attempts that wait in the intake journal.
     public var settling: [DeliveryRef] {
-        compactMap { $0.source == .intake ? $0.ref : nil }
+        var refs: [DeliveryRef] = []
+        for attempt in self where attempt.source == .intake {
+            if refs.isEmpty { refs.reserveCapacity(underestimatedCount) }
+            refs.append(attempt.ref)
+        }
+        return refs
     }
 
     /// The retry-queue rows of the attempts that wait there.

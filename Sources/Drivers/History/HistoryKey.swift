@@ -2,6 +2,7 @@ import Arrivals
 import EventModel
 import PeerProtocol
 import RetainedModel
+import SansIO
 
 /// The keys by which blocks of the history are found.
 public enum HistoryKey {
@@ -38,18 +39,11 @@ public enum HistoryKey {
     }
 
     /// What all nodes write before the id of an event.
-    private static let opening = Array(#"{"version":"0","id":""#.utf8)
+    private static let opening: StaticString = #"{"version":"0","id":""#
 
     /// The number for the id of the event that begins at `start`.
     package static func fingerprint(of event: [UInt8], from start: Int) -> UInt64 {
-        let id = start + opening.count
-        let end = id + 36
-        // Another cell may send members in another order, or an id with escapes.
-        if event.count > end, event[end] == UInt8(ascii: "\""), event[start..<id] == opening[...],
-            event[id..<end].allSatisfy({ $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") })
-        {
-            return event.withUnsafeBytes { fingerprint(UnsafeRawBufferPointer(rebasing: $0[id..<end])) }
-        }
+        if let usual = fingerprint(ofUsualEnvelope: event.span.extracting(droppingFirst: start)) { return usual }
         if let document = RetainedDocument(event[start...]) { return fingerprint(document[.eventID] ?? "") }
         var text = ""
         EnvelopeMember.visitTexts(of: event, from: start) { member, value in
@@ -58,6 +52,18 @@ public enum HistoryKey {
             return false
         }
         return fingerprint(text)
+    }
+
+    /// Nil if the members have another order or the id has escapes, as another cell may send them.
+    private static func fingerprint(ofUsualEnvelope event: Span<UInt8>) -> UInt64? {
+        let end: Int = opening.utf8CodeUnitCount + 36
+        guard event.count > end, event[end] == UInt8(ascii: "\""), event.starts(with: opening) else { return nil }
+        return event.extracting(opening.utf8CodeUnitCount..<end).withUnsafeBytes { id in
+            // Without an early exit, the compiler compares many bytes at once.
+            var stops: UInt8 = 0
+            for byte in id { stops |= (byte == UInt8(ascii: "\"") ? 1 : 0) | (byte == UInt8(ascii: "\\") ? 1 : 0) }
+            return stops == 0 ? fingerprint(id) : nil
+        }
     }
 
     /// The id under which the history has a message that a rule of another cell has delivered, since its body need not be an event.
@@ -70,8 +76,8 @@ public enum HistoryKey {
 
     /// The number for the id of the event in a message; nil if the body is something else.
     static func fingerprint(ofBody body: ArraySlice<UInt8>) -> UInt64? {
-        guard body.starts(with: opening) else { return nil }
-        return body.dropFirst(opening.count).prefix(36).withUnsafeBytes { fingerprint($0) }
+        guard body.span.starts(with: opening) else { return nil }
+        return body.dropFirst(opening.utf8CodeUnitCount).prefix(36).withUnsafeBytes { fingerprint($0) }
     }
 
     /// Blocks of several nodes, oldest first. Each begins with its time.

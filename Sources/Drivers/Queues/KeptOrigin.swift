@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The origin of the letters in a kept queue. It names the queue, and decides who may read it and which key encrypts it.
 package enum KeptOrigin: Hashable, Sendable {
@@ -18,7 +19,7 @@ package enum KeptOrigin: Hashable, Sendable {
 
     /// Nil for the name of any other queue.
     package init?(queueName: String) {
-        guard queueName.utf8.starts(with: Self.prefix.utf8) else { return nil }
+        guard queueName.hasBytePrefix(Self.prefix) else { return nil }
         let parts: [String] = Self.split(queueName.utf8.dropFirst(Self.prefix.utf8.count))
         guard parts.count == 2, !parts[1].isEmpty else { return nil }
         switch parts[0] {

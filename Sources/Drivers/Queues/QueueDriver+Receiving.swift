@@ -399,12 +399,14 @@ extension QueueDriver {
             statistics.unreadable += 1
             return nil
         }
+        let sentAt: Timestamp = clock.wallTime(of: stored.sentAt)
+        let wait: Int64 = stored.firstReceivedAt.milliseconds &- stored.sentAt.milliseconds
         return ReceivedQueueMessage(
             key: stored.key,
             queue: state.queue.number,
-            sentAt: clock.wallTime(of: stored.sentAt),
+            sentAt: sentAt,
             receiveCount: stored.receiveCount,
-            firstReceivedAt: clock.wallTime(of: stored.firstReceivedAt),
+            firstReceivedAt: Timestamp(milliseconds: sentAt.milliseconds &+ wait),
             receivedAt: receivedAt,
             deadLetterSource: content.home == state.arn ? nil : content.home,
             content: content

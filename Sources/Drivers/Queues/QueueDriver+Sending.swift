@@ -268,7 +268,7 @@ extension QueueDriver {
         var age: Int64 = 0
         for delivery in batch {
             stored.append(message(of: delivery, delivery.messageAttributes, to: state, now: now, visibleAt: visibleAt))
-            age += max(0, (now - delivery.acceptedAt).milliseconds)
+            age += max(0, now.milliseconds &- delivery.acceptedAt.milliseconds)
         }
         let usage = state.usage
         let added = payer == usage.account ? 0 : stored.reduce(0) { $0 + $1.content.count }

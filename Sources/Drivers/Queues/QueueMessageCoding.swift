@@ -17,21 +17,26 @@ extension QueueMessageContent {
         var size = 64 + home.utf8.count + sender.utf8.count + body.count
         size += (traceHeader?.utf8.count ?? 0) + (groupID?.utf8.count ?? 0)
         size += deduplicationID?.utf8.count ?? 0
-        let kept = keptDelivery.map { MessageAttribute(name: Self.keptName, dataType: "Binary", value: .binary($0)) }
-        let attributes = kept.map { self.attributes + [$0] } ?? self.attributes
+        var attributes: [MessageAttribute] = attributes
+        if let keptDelivery {
+            attributes.append(MessageAttribute(name: Self.keptName, dataType: "Binary", value: .binary(keptDelivery)))
+        }
         for attribute in attributes { size += attribute.byteCount + 16 }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(size)
         bytes.append(Self.version)
-        let flags = (traceHeader == nil ? 0 : Self.hasTrace) | (groupID == nil ? 0 : Self.hasGroup)
-        bytes.append(flags | (deduplicationID == nil ? 0 : Self.hasDeduplication))
+        bytes.append(0)
         bytes.appendInteger(id.high)
         bytes.appendInteger(id.low)
         bytes.append(text: home)
         bytes.append(text: sender)
-        if let traceHeader { bytes.append(text: traceHeader) }
-        if let groupID { bytes.append(text: groupID) }
-        if let deduplicationID { bytes.append(text: deduplicationID) }
+        func append(_ text: String, flag: UInt8) {
+            bytes[1] |= flag
+            bytes.append(text: text)
+        }
+        if let traceHeader { append(traceHeader, flag: Self.hasTrace) }
+        if let groupID { append(groupID, flag: Self.hasGroup) }
+        if let deduplicationID { append(deduplicationID, flag: Self.hasDeduplication) }
         bytes.append(length: attributes.count)
         for attribute in attributes {
             bytes.append(text: attribute.name)

@@ -162,7 +162,7 @@ extension TargetRevision {
 
     /// The name of the pipe that has this target. Such a revision is not in the catalog.
     package var pipe: String? {
-        rule.utf8.starts(with: Self.pipePrefix.utf8) ? String(rule.dropFirst(Self.pipePrefix.count)) : nil
+        rule.hasBytePrefix(Self.pipePrefix) ? String(rule.dropFirst(Self.pipePrefix.count)) : nil
     }
 
     package static func rule(ofPipe name: String) -> String { pipePrefix + name }
@@ -171,7 +171,7 @@ extension TargetRevision {
 
     /// The name of the function that sends its results to this target, as a pipe would. Such a revision is not in the catalog.
     package var sendingFunction: String? {
-        rule.utf8.starts(with: Self.functionPrefix.utf8) ? String(rule.dropFirst(Self.functionPrefix.count)) : nil
+        rule.hasBytePrefix(Self.functionPrefix) ? String(rule.dropFirst(Self.functionPrefix.count)) : nil
     }
 
     package static func rule(ofFunction name: String) -> String { functionPrefix + name }
@@ -180,7 +180,7 @@ extension TargetRevision {
 
     /// `NAME/ID` of the subscriber of a retained bus that has this target.
     package var subscriberPath: String? {
-        rule.utf8.starts(with: Self.subscriberPrefix.utf8) ? String(rule.dropFirst(Self.subscriberPrefix.count)) : nil
+        rule.hasBytePrefix(Self.subscriberPrefix) ? String(rule.dropFirst(Self.subscriberPrefix.count)) : nil
     }
 
     package static func rule(ofSubscriber path: String) -> String { subscriberPrefix + path }

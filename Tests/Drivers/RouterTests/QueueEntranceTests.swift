@@ -24,9 +24,14 @@ import Testing
         for value in Array(0...0x100) + [0xD7FF, 0xE000, 0xFFFD, 0xFFFE, 0xFFFF, 0x1_0000, 0x10_FFFF] {
             let isValid = value < 0x20 ? [9, 10, 13].contains(value) : value != 0xFFFE && value != 0xFFFF
             let character = Unicode.Scalar(value).map(String.init) ?? ""
-            for place in 0..<18 {
-                let text = String(repeating: "a", count: place) + character + String(repeating: "b", count: 17 - place)
-                #expect(MessageCharacters.areValid(in: text) == isValid, "\(value) at \(place)")
+            for length in [17, 70] {
+                let wrong = (0...length).filter { place in
+                    let (before, after) = (
+                        String(repeating: "a", count: place), String(repeating: "b", count: length - place)
+                    )
+                    return MessageCharacters.areValid(in: before + character + after) != isValid
+                }
+                #expect(wrong == [], "\(value) among \(length) letters")
             }
         }
         for bytes in [[0xFF], [0xC3], [0xED, 0xA0, 0x80], [0x22, 0xC0, 0x80, 0x22]] as [ArraySlice<UInt8>] {

@@ -2,6 +2,7 @@ import Authorization
 import EventModel
 import KeyManagement
 import Queues
+import RuleCatalog
 import Scheduler
 import ServiceKit
 
@@ -36,10 +37,11 @@ public struct ResourceResolver {
         on bus: BusAddress,
         caller: AccountID
     ) -> Resolved<(name: String, bus: BusAddress)> {
-        let rule = try? context.catalog.state.existingRule(name, on: bus)
+        let state: CatalogState = catalog
+        let rule: Rule? = state.rule(name, on: bus)
         var resource = PolicyResource(arn: bus.ruleARN(name), account: bus.account, region: bus.region)
         resource.tags = rule?.tags ?? []
-        resource.policy = context.catalog.state.bus(bus)?.policy
+        resource.policy = state.bus(bus)?.policy
         resource.attributes = [("events:creatorAccount", [(rule?.createdBy ?? caller).description])]
         if let service = rule?.managedBy { resource.attributes.append(("events:ManagedBy", [service])) }
         return Resolved(address: (name, bus), resource: resource)

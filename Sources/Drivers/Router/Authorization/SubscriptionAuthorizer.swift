@@ -201,7 +201,7 @@ package struct SubscriptionAuthorizer {
     private func text(against role: EventSender.AssumedRole, _ use: EventSender.BoundUse, by path: IntakePath)
         -> String?
     {
-        let bus: String = path.destination.arn
+        let bus: String = path.bus
         guard path.destination.account == role.account else {
             return "The role \(role.arn) can only deliver to a bus of its own account."
         }

@@ -84,6 +84,7 @@ package final class LocalBusTarget: TargetKind {
         var batch = IntakeBatch(now: context.clock.now, capacity: attempts.count)
         var results: [DeliveryResult] = []
         var taken: [Int] = []
+        taken.reserveCapacity(attempts.count)
         var refused: Set<UInt64> = []
         for (index, attempt) in attempts.enumerated() {
             if let predecessor = attempt.predecessor, refused.contains(predecessor) {
@@ -143,7 +144,7 @@ package final class LocalBusTarget: TargetKind {
         report: @escaping ([DeliveryResult]) -> Void
     ) {
         laggingQueues = intake.laggingQueues(of: batch)
-        let settling = taken.compactMap { attempts[$0].source == .intake ? attempts[$0].ref : nil }
+        let settling: [DeliveryRef] = (taken.count == attempts.count ? attempts : taken.map { attempts[$0] }).settling
         intake.append(batch, settling: settling) { [self] result in
             switch result {
             case .success:

@@ -54,9 +54,10 @@ extension RuleTarget {
         take: (Int, TargetPayload) -> DeliveryOutcome?
     ) -> [DeliveryResult] {
         var results: [DeliveryResult] = []
+        var heads = EventHeadReader()
         for (index, attempt) in attempts.enumerated() {
             let outcome: DeliveryOutcome?
-            switch payload(of: attempt, host: host) {
+            switch payload(of: attempt, heads: &heads, host: host) {
             case .success(let payload?): outcome = take(index, payload)
             case .success(nil): outcome = .delivered
             case .failure(let failure): outcome = .failed(failure)
@@ -78,9 +79,10 @@ extension RuleTarget {
     /// The payload of an attempt; nil if the input is empty and that is no failure.
     @inline(__always) private func payload(
         of attempt: DeliveryAttempt,
+        heads: inout EventHeadReader,
         host: any TargetHost
     ) -> Result<TargetPayload?, DeliveryFailure> {
-        guard var head = StoredEvent.Head(of: attempt.event) else {
+        guard var head = heads.head(of: attempt.event) else {
             host.notice(.unreadableEvent(sequence: attempt.ref.event))
             return .failure(.unreadable)
         }
