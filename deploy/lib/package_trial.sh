@@ -12,6 +12,8 @@ log=$(mktemp)
 start_node() {
     local text=$1
     shift
+    # The new process may open the file too late to hide the output of the last node.
+    : >"$log"
     "$@" >"$log" 2>&1 &
     node_pid=$!
     until grep -q -- "$text" "$log"; do
@@ -47,8 +49,7 @@ serve() {
     busbar tenant add 111122223333 --name shop 2>&1 | sed -n '/^\[profile/,/^$/p' >/root/aws.conf
     "${as_busbar[@]}" busbar config check /etc/busbar/main.yaml
     start_node "the node serves" "${as_busbar[@]}" busbar serve --config /etc/busbar/main.yaml
-    export AWS_CONFIG_FILE=/root/aws.conf AWS_PROFILE=shop AWS_PAGER=
-    aws --endpoint-url http://127.0.0.1:8080 sqs create-queue --queue-name kept
+    AWS_CONFIG_FILE=/root/aws.conf AWS_PAGER='' aws --endpoint-url http://127.0.0.1:8080 --profile shop sqs create-queue --queue-name kept
     busbar map
     local refusal
     if refusal=$(setpriv --reuid=nobody --regid=nogroup --clear-groups busbar map 2>&1); then die "anybody can use the admin API"; fi
@@ -118,7 +119,7 @@ installed() {
     rm -r busbar-*/
     stop_node
     start_node "the node serves" "${as_busbar[@]}" "${command[@]}"
-    busbar tenant list | grep 111122223333
+    busbar tenant list | grep '111122223333 .* hosted'
     stop_node
 }
 
