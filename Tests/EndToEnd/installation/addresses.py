@@ -1,10 +1,12 @@
 """An installation outlasts a lost seed, blocked UDP, new addresses and names, and the retirement of a cell."""
 
+import atexit
 import json
 import re
 import socket
 import ssl
 import subprocess
+import sys
 import time
 
 import cluster
@@ -82,6 +84,13 @@ def expect_forwarding(number):
 
 def edge_is_connected():
     eventually(hub, "busbar edge list", lambda text: re.search(r"^shop +.*\bconnected", text, re.MULTILINE))
+
+
+@atexit.register
+def show_logs():
+    if hasattr(sys, "last_value"):
+        for host in (hub, second, edge):
+            print(f"== {host.log}", *host.log.read_text().splitlines()[-40:], sep="\n", file=sys.stderr)
 
 
 installed_hosts.prepare(f"10.99.0.1 {NAME}\n")

@@ -81,7 +81,8 @@ private final class SceneAuthority: CellAuthorityPort {
         edge.neighbours.uplinkSeeds = [FactScene.at("hub")]
         guard isConnected else { return edge }
         edge.neighbours.uplinks = [Neighbours.Uplink(node: FactScene.node("hub-1", at: "hub"), isWorking: true)]
-        #expect(try edge.keeper.heard(scene["hub"].keeper.successions.digest, from: hub, at: FactScene.at("hub")))
+        let address = PeerAddress(endpoint: FactScene.at("hub"), uri: nil)
+        #expect(try edge.keeper.heard(scene["hub"].keeper.successions.digest, from: hub, at: address, over: scene))
         scene.run(1)
         return edge
     }
@@ -143,6 +144,47 @@ private final class SceneAuthority: CellAuthorityPort {
         site.keeper.listenerHosts = { [name] in [name] }
         scene.run(1)
         return site
+    }
+
+    /// A connection that has reached the hub, whatever its address leads to now.
+    private final class OpenConnection: PeerLinkPort {
+        let scene: FactScene
+
+        init(_ scene: FactScene) { self.scene = scene }
+
+        func exchange(
+            _ body: [UInt8],
+            path: String,
+            with peer: PeerAddress,
+            timeout: Duration,
+            completion: @escaping (Result<PeerReply, PeerLinkError>) -> Void
+        ) {
+            let hub = PeerAddress(endpoint: FactScene.at("hub"), uri: nil)
+            scene.exchange(body, path: path, with: hub, timeout: timeout, completion: completion)
+        }
+
+        func openChannel(
+            path: String,
+            with peer: PeerAddress,
+            completion: @escaping (Result<any PeerChannel, PeerLinkError>) -> Void
+        ) {
+            scene.openChannel(path: path, with: peer, completion: completion)
+        }
+    }
+
+    @Test func anEdgeLearnsRecoveryAddressesAlthoughTheNameOfItsCellAlsoLeadsToAStandby() throws {
+        let scene = try cluster()
+        try startNamedHub("hub-1", at: "hub", in: scene)
+        scene.standbys[name] = [FactScene.node("hub-2", at: "b"), FactScene.node("hub-1", at: "hub")]
+        let edge = try scene.start("shop-1", at: "shop")
+        edge.neighbours.uplinkSeeds = [FactScene.at(name)]
+        edge.neighbours.uplinks = [Neighbours.Uplink(node: FactScene.node("hub-1", at: name), isWorking: true)]
+        let digest = try scene["hub"].keeper.successions.digest
+        let address = PeerAddress(endpoint: FactScene.at(name), uri: nil)
+        #expect(edge.keeper.heard(digest, from: hub, at: address, over: OpenConnection(scene)))
+        scene.run(1)
+        #expect(edge.rows.others["\(hub)"]?.standby.contains("recovery:7401") == true)
+        #expect(!edge.keeper.heard(digest, from: hub, at: address, over: OpenConnection(scene)))
     }
 
     @Test(arguments: [false, true]) func aReplacedMachineIsFoundAtTheNameOfItsCell(isStandby: Bool) throws {

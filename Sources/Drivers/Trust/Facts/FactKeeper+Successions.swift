@@ -22,10 +22,19 @@ extension FactKeeper {
     }
 
     /// Takes the digest with which a cell has responded to this edge's report. Returns whether it is news.
-    package func heard(_ digest: String?, from cell: CellIdentity, at endpoint: NodeEndpoint) -> Bool {
+    ///
+    /// `links` have carried the report. A new connection to the same address could reach a standby, if that is a name of the cell.
+    package func heard(
+        _ digest: String?,
+        from cell: CellIdentity,
+        at address: PeerAddress,
+        over links: any PeerLinkPort
+    )
+        -> Bool
+    {
         guard let digest, heardDigests[cell] != digest else { return false }
         // An exchange that is in flight may have missed what the report has announced.
-        inquiries.ask(endpoint, at: PeerAddress(endpoint: endpoint, uri: nil)) { [weak self] in
+        inquiries.ask(address.endpoint, at: address, over: links) { [weak self] in
             self?.heardDigests[cell] = digest
         }
         return true

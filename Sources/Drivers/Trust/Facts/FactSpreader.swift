@@ -58,7 +58,7 @@ final class FactSpreader<Facts: FactSet, Key: Hashable & Comparable> {
             if wait > .zero {
                 next = min(next ?? wait, wait)
             } else {
-                ask(key, at: target.addresses[contact.failures % target.addresses.count])
+                ask(key, at: target.addresses[contact.failures % target.addresses.count], over: links)
             }
         }
         return next
@@ -77,7 +77,7 @@ final class FactSpreader<Facts: FactSet, Key: Hashable & Comparable> {
     }
 
     /// Begins an exchange now, also beside one that is in flight.
-    func ask(_ key: Key, at address: PeerAddress, onSettled: @escaping () -> Void = {}) {
+    func ask(_ key: Key, at address: PeerAddress, over links: any PeerLinkPort, onSettled: @escaping () -> Void = {}) {
         let began: Timestamp = clock.now
         contacts[key, default: Contact()].inFlight += 1
         contacts[key]?.last = began

@@ -24,7 +24,7 @@ package final class EdgeReporter {
     package internal(set) var agent: EdgeAgent?
 
     /// Called with the ``EdgeReport/Response/successions`` of each response and its origin. Returns whether it is news.
-    var onSuccessions: (String?, CellIdentity, NodeEndpoint) -> Bool = { _, _, _ in false }
+    var onSuccessions: (String?, CellIdentity, PeerAddress) -> Bool = { _, _, _ in false }
 
     let cluster: ClusterNode
     private let relay: RevocationRelay
@@ -144,7 +144,7 @@ package final class EdgeReporter {
             }
             settled[cell] = (report, response.revocations, 0)
             // The next report repeats an exchange that fails.
-            if onSuccessions(response.successions, cell, address.endpoint) { settled[cell] = nil }
+            if onSuccessions(response.successions, cell, address) { settled[cell] = nil }
             if let renewal, renewal.registrar.has(reply.identity) {
                 if response.wantsDiagnosis == true { selfCheck.sendDiagnosis(to: address) }
                 guardrails.heard(digest: response.guardrails)

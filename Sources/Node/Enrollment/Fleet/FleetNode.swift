@@ -123,7 +123,7 @@ package final class FleetNode {
             self?.prompter.prompt()
             self?.reporter?.reportToRegistrar()
         }
-        reporter?.onSuccessions = facts.heard
+        reporter?.onSuccessions = { [facts, links = cluster.links] in facts.heard($0, from: $1, at: $2, over: links) }
         cluster.routes[EdgeReport.path] = { [weak self] in self?.takeReport($0, $1) }
         cluster.routes[EdgeExaminations.path] = { [examinations, domain = cluster.configuration.trustDomain] in
             let node = $0.connection.clientIdentity.flatMap { NodeIdentity($0, trustDomain: domain) }

@@ -259,7 +259,7 @@ final class Leadership: @unchecked Sendable {
         process.control.renewal.reported(to: address, hasCredentials: news.hasCredentials, over: lasting)
         plane.guardrails.heard(digest: news.guardrails)
         _ = plane.group.heard(labels: news.labels)
-        _ = plane.facts.heard(news.successions, from: registrar.site.identity, at: address.endpoint)
+        _ = plane.facts.heard(news.successions, from: registrar.site.identity, at: address, over: links)
         guard plane.relay.digest != registrar.plane.relay.digest, !isSynchronizing else { return }
         isSynchronizing = true
         plane.relay.synchronize(with: address, over: links) { [self] _ in isSynchronizing = false }
