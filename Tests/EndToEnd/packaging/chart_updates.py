@@ -22,8 +22,7 @@ from harness import check, equal, part, until
 from kubernetes_cluster import WORK, ControlPlane
 
 ROOT, PROGRAMS = pathlib.Path(__file__).resolve().parents[3], pathlib.Path(sys.argv[2]).parent
-# The chart of version 0.3.0 has no updater, and that of 0.4.0 asks no member.
-RELEASES = {"0.3.0": "c16b7808", "0.4.0": "ec82f76e"}
+LAST_RELEASE = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
 PODS = [f"busbar-{number}" for number in range(3)]
 equal(namespaces.enter(), None)
 os.environ.update(PATH=f"{pathlib.Path(sys.argv[1]).parent}:{PROGRAMS}:{os.environ['PATH']}", HOME=str(WORK))
@@ -55,7 +54,7 @@ class Monitoring(http.server.BaseHTTPRequestHandler):
 
 
 class Release:
-    """`down` has pods that are not ready. `behind` has pairs of a pod and a cell, and their pods stay ready, as in version 0.4.0."""
+    """`down` has pods that are not ready. `behind` has pairs of a pod and a cell, and their pods stay ready."""
 
     count = 0
 
@@ -89,13 +88,10 @@ class Release:
             return None
         sound = [name for name in PODS if self.runs(name) and (name, cell) not in self.behind]
         leader, node = sound[0] if len(sound) > 1 else None, {name: f"{cell}-{name[-1]}" for name in PODS}
-        if self.images[pod].rpartition(":")[2] not in (*RELEASES, "latest"):
-            members = [{"name": node[name], "votes": True, "drained": False} | ({} if name in sound else {"trouble": "is behind"}) for name in PODS]
-            return 200, json.dumps({"node": node[pod], "leader": node.get(leader), "members": members})
-        if path != "/metrics":
-            return 404, "There is nothing here but /livez, /readyz and /metrics.\n"
-        others = [f'busbar_cell_member_up{{member="{node[name]}"}} {int(name in sound)}' for name in PODS if name != pod]
-        return 200, "\n".join([f"busbar_cell_active {int(pod == leader)}", *[f"busbar_cell_spare_members {len(sound) - 2}", *others] * (pod == leader)])
+        if path != "/quorum" or self.images[pod].endswith(":0.4.0"):
+            return 404, "There is nothing here.\n"
+        members = [{"name": node[name], "votes": True, "drained": False} | ({} if name in sound else {"trouble": "is behind"}) for name in PODS]
+        return 200, json.dumps({"node": node[pod], "leader": node.get(leader), "members": members})
 
     def listen(self, name, pod):
         host = f"{self.network}.{int(name[-1]) + 1}"
@@ -171,20 +167,19 @@ class Release:
         self.replaced = []
 
 
-for version, commit in RELEASES.items():
-    shell(f"mkdir {version} && git -C {ROOT} archive {commit} deploy | tar -x -C {version}")
-FORMER, CHART = "helm install busbar 0.3.0/deploy/chart --set minReadySeconds=1", f"helm upgrade busbar {ROOT}/deploy/chart --reuse-values"
+shell(f"mkdir former && git -C {ROOT} archive {LAST_RELEASE} deploy | tar -x -C former")
+FORMER, CHART = "helm install busbar former/deploy/chart --set minReadySeconds=1", f"helm upgrade busbar {ROOT}/deploy/chart --reuse-values"
 
 part("without the updater, the controller deletes a second pod")
-release = Release("unguarded", FORMER)
-release.fail(PODS[0])
-release.run(f"{CHART} --set updater.enabled=false,image.tag=next")
-until("the quorum is gone", lambda: release.step() and release.replaced[:1] == [PODS[2]], 60)
-
-part("the first upgrade from version 0.3.0 keeps the quorum")
-release = Release("guarded", FORMER)
+release = Release("unguarded", f"{FORMER},updater.enabled=false")
 release.fail(PODS[0])
 release.run(f"{CHART} --set image.tag=next")
+until("the quorum is gone", lambda: release.step() and release.replaced[:1] == [PODS[2]], 60)
+
+part("the upgrade that adds the updater keeps the quorum")
+release = Release("guarded", f"{FORMER},updater.enabled=false")
+release.fail(PODS[0])
+release.run(f"{CHART} --set updater.enabled=true,image.tag=next")
 release.stalls(PODS[0], after=[PODS[0]])
 release.down.clear()
 release.completes([PODS[0], PODS[2], PODS[1]])
@@ -201,21 +196,21 @@ release.run("kubectl delete pods --all --force")
 until("all pods exist", lambda: len(release.pods()) == 3, 60)
 equal({pod["spec"]["containers"][0]["image"] for pod in release.pods().values()}, {"busbar:corrected"})
 
-part("a rollback to version 0.3.0 gives the updates back to the controller")
+part("a rollback to a revision without the updater gives the updates back to the controller")
 release.down.clear()
 until("all pods are ready", lambda: release.step() and all(pod["status"]["phase"] == "Running" for pod in release.pods().values()), 60)
 release.run("helm rollback busbar 1")
 release.completes(PODS[::-1])
 
-part("an upgrade from version 0.4.0 keeps the quorum of each cell, although a pod that is behind is ready")
-release = Release("shared", "helm install busbar 0.4.0/deploy/chart --set minReadySeconds=1,mode=cluster")
+part("an upgrade from the last release keeps the quorum of each cell, although a pod that is behind is ready")
+release = Release("shared", f"{FORMER},mode=cluster")
 release.behind.update({(PODS[0], "b"), (PODS[1], "c")})
 release.begin(f"{CHART} --set image.tag=next --wait")
-release.stalls(PODS[2], after=[], because="in cell b, b-0 is down or behind")
+release.stalls(PODS[2], after=[], because="in cell b, b-0 is behind")
 
 part("a pod that is behind goes first, and the next one waits for it")
 release.behind.remove((PODS[1], "c"))
-release.stalls(PODS[2], after=[PODS[0]], because="in cell b, b-0 is down or behind")
+release.stalls(PODS[2], after=[PODS[0]], because="in cell b, b-0 is behind")
 
 part("an updater that reaches no member replaces none")
 release.is_reachable = False
@@ -240,11 +235,20 @@ until("the updater has seen it", lambda: log.read_text().endswith(f"Waiting for 
 check(control.is_updater_ready("shared"))
 
 part("the plain manifest is guarded too, also in a restart")
-release = Release("plain", "kubectl apply -f 0.3.0/deploy/kubernetes/cell.yaml")
+release = Release("plain", "kubectl apply -f former/deploy/kubernetes/cell.yaml")
 release.run(f"kubectl apply -f {ROOT}/deploy/kubernetes/cell.yaml")
 release.run("""kubectl patch statefulset busbar --patch '{"spec": {"minReadySeconds": 1}}'""")
+until("the new manifest runs", lambda: (status := release.step()).get("updatedReplicas") == status.get("readyReplicas") == 3, 120)
+release.replaced.clear()
 release.fail(PODS[1])
 release.run("kubectl rollout restart statefulset/busbar")
 release.stalls(PODS[1], after=[PODS[1]])
 release.down.clear()
 release.completes([PODS[1], PODS[2], PODS[0]])
+
+part("members that are older than the last release stay, and the updater names the step")
+release = Release("old", f"{FORMER},image.tag=0.4.0")
+release.run(f"{CHART} --set image.tag=next")
+log = WORK / "pods/old.updater/updater.log"
+until("the updater refuses", lambda: release.step() and log.read_text().endswith("upgrade its cell to 0.5.0 first\n"), 60)
+equal(release.replaced, [])
