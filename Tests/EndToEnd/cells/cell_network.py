@@ -124,8 +124,7 @@ part("the disk of the active member gets full, and another one takes over")
 active = cell.await_active()
 # The store of a node refuses new data below 16 MB.
 active.disk.fill(8)
-# A write that the disk refuses can end its leadership before it drops the log.
-until("its log is short", lambda: log_megabytes(active) < 16 or cell.await_active() is not active)
+until("its log is short", lambda: log_megabytes(active) < 16)
 # The log has left some space.
 active.disk.fill(8)
 cell.await_active(cell.others(active))
