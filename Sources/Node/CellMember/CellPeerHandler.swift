@@ -93,7 +93,10 @@ final class CellPeerHandler: HTTPStreamHandler {
         }
         // A node that was removed still has its certificate. One that waits to be added only asks who is there.
         guard path == CellGreeting.path || setup.board.hasMember(name) else {
-            return reply.send(HTTPResponse(status: 403, body: Array("\(name) is not a member of this cell\n".utf8)))
+            let text: String =
+                setup.board.status.members.isEmpty
+                ? "\(setup.configuration.node) knows no members yet" : "\(name) is not a member of this cell"
+            return reply.send(HTTPResponse(status: 403, body: Array(text.utf8)))
         }
         switch path {
         case RelayedRequests.path: requests.answer(request, reply)
