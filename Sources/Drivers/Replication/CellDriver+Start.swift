@@ -23,14 +23,26 @@ extension CellDriver {
         }
         _ = clock.schedule(after: history.pause, for: .node) { [self] in
             // A large log takes long to read, and the event loop stands still meanwhile.
+            if history.needsRoom, ports.disk.freeBytes ?? .max < neededBytes { ports.host.blocking(shedLog) }
             waitForRoom(if: history.needsRoom) { [self] in ports.host.blocking(openLog) }
+        }
+    }
+
+    /// The free bytes with which a member begins again after a write has failed for lack of space.
+    private var neededBytes: UInt64 { max(setup.minimumFreeBytes, 64 << 20) }
+
+    private func shedLog() {
+        do throws(LogError) {
+            try LogShedding.dropPersistedFiles(of: ports.disk.openLog())
+        } catch {
+            // The log is opened again when the disk has room, and damage is handled then.
+            setup.log.warning("the log cannot be shortened", metadata: ["reason": "\(error)"])
         }
     }
 
     /// Waits until the disk has room, if it had none before.
     private func waitForRoom(if isNeeded: Bool, hasSaidSo: Bool = false, then next: @escaping () -> Void) {
-        let (directory, free) = (ports.disk.location, ports.disk.freeBytes)
-        let needed = max(setup.minimumFreeBytes, 64 << 20)
+        let (directory, free, needed) = (ports.disk.location, ports.disk.freeBytes, neededBytes)
         guard isNeeded, let free, free < needed else { return next() }
         if !hasSaidSo {
             let text = "\(free >> 20) of \(needed >> 20) MB"

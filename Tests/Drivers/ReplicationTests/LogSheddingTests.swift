@@ -40,6 +40,23 @@ import Testing
         }
     }
 
+    @Test func aWaitingMemberKeepsOnlyWhatItsStoreLacks() throws {
+        member.replica.firstRetained = member.log.lastIndex
+        try write(megabytes: 10)
+        _ = member.log.closeFile()
+        try write(megabytes: 1)
+        member.replica.persisted(upTo: member.replica.commitIndex)
+        try write(megabytes: 2)
+        member.replica.stop()
+        let (base, last) = (member.log.base.index, member.log.lastIndex)
+        #expect(member.log.byteCount(after: 0) >> 20 == 13)
+        try LogShedding.dropPersistedFiles(of: CellLog(files: member.files))
+        let log = try CellLog(files: member.files)
+        #expect(log.byteCount(after: 0) >> 20 == 3)
+        #expect(log.base.index == base && log.lastIndex == last)
+        #expect(try log.entries(from: base + 1, bytes: .max).count == 2)
+    }
+
     @Test func whatAnotherMemberLacksStays() throws {
         var shedding = LogShedding()
         member.replica.firstRetained = member.log.lastIndex

@@ -6,6 +6,7 @@ import Simulation
 /// The only member of a cell, which is active.
 struct LoneMember {
     let shard: VirtualShard
+    let files = SimulatedLogFiles(seed: 1)
     let log: CellLog
     let replica: Replica
 
@@ -13,7 +14,7 @@ struct LoneMember {
         let (shard, member) = (
             VirtualShard(), CellMember(id: 1, name: "a", endpoint: NodeEndpoint(host: "a", port: 7401))
         )
-        let log = try CellLog(files: SimulatedLogFiles(seed: 1))
+        let log = try CellLog(files: files)
         try log.reset(to: LogBase(index: 1, term: 1, members: [member], membersIndex: 1))
         let synchronise = { (done: @escaping (LogError?) -> Void) in
             shard.post {

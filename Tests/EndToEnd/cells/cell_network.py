@@ -1,6 +1,8 @@
 """A cell of three nodes, each in a network of its own: links are cut, disks are full, and a disk is slow."""
 
+import pathlib
 import secrets
+import signal
 import statistics
 import subprocess
 import threading
@@ -122,10 +124,10 @@ cell.await_whole()
 
 part("the disk of the active member gets full, and another one takes over")
 active = cell.await_active()
-# The store of a node refuses new data below 16 MB.
-active.disk.fill(8)
+# The disk counts as full below 18 MB. The log can only go once the store has written its changes, which needs the reserve.
+active.disk.fill(17)
 until("its log is short", lambda: log_megabytes(active) < 16)
-# The log has left some space.
+# The log has left some space. The store of a node refuses new data below 16 MB.
 active.disk.fill(8)
 cell.await_active(cell.others(active))
 load.await_more(1_000 if LONG else 200)
@@ -155,3 +157,28 @@ for member in cell.members:
 sqs.purge_queue(QueueUrl="bulk")
 until("the logs are short", lambda: all(log_megabytes(member) < 16 for member in cell.members))
 until("the cell takes data again", takes_messages)
+
+part("another program takes the reserve, too, and the member makes room by itself")
+for member in cell.members:
+    member.disk.empty()
+cell.await_whole()
+active = cell.await_active()
+standby = cell.others(active)[0]
+sqs = active.service("sqs")
+# A message takes 400 KB in the log, so they fill two of its files.
+for _ in range(400):
+    sqs.send_message(QueueUrl="bulk", MessageBody=secrets.token_hex(400_000))
+until("the log has the messages", lambda: log_megabytes(standby) >= 128)
+state = pathlib.Path(standby.data, "cell/log/state")
+former = state.read_bytes()
+until("its store is put on disk", lambda: state.read_bytes() != former)
+# Its next write then fails before it has looked at the disk.
+standby.process.send_signal(signal.SIGSTOP)
+standby.disk.fill()
+for _ in range(5):
+    sqs.send_message(QueueUrl="bulk", MessageBody=secrets.token_hex(400_000))
+standby.process.send_signal(signal.SIGCONT)
+until("its log is shorter", lambda: log_megabytes(standby) < 128)
+committed = active.view()["commitIndex"]
+until("it has caught up", lambda: standby.view().get("appliedIndex", 0) >= committed)
+cell.await_whole()

@@ -20,4 +20,10 @@ struct LogShedding {
         replica.firstWanted = max(replica.firstWanted, lastIndex + 1)
         return log.base.index <= lastIndex
     }
+
+    /// Deletes the files whose changes the store has on disk, for a member that cannot take part until its disk has room. It keeps
+    /// nothing for other members, because it cannot send them anything.
+    static func dropPersistedFiles(of log: CellLog) throws(LogError) {
+        try log.save(log.base, keepingFrom: log.base.index + 1)
+    }
 }
