@@ -26,6 +26,8 @@ import Transport
             // Only the short headers that the handler still holds.
             #expect(load.bufferedBytes <= held.targets.count << 10)
             try await held.answerAll()
+            // A header that the limit has cut off counts until the server sees the client close. The good client has one stream.
+            try await Eventually.holds { try await attack.server.load().streams <= 1 }
             #expect(try await attack.server.load().bufferedBytes == 0)
         }
     }
