@@ -133,6 +133,7 @@ let systemTargets: [Target] = [
 /// A module may also import what its dependencies depend on.
 let modules: [Target] = [
     library(.cores, "AccessPolicy", ["TypedInput"]),
+    library(.cores, "AccessReview", ["SansIO"]),
     library(.cores, "Accounting", ["EventModel", "RetryControl", collections("DequeModule")]),
     library(.cores, "Advice", ["AccessPolicy", "TemplateTree"]),
     library(.cores, "Certificates", ["COpenSSL", "SansIO"]),
@@ -272,8 +273,9 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "Archiving", "Backups", "Brokers", "ClientSettings", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets",
-            "Partners", "Sessions", logging,
+            "AccessReview", "Archiving", "Backups", "Brokers", "ClientSettings", "EmbeddedStore", "Functions",
+            "Gateway",
+            "HTTPTargets", "Partners", "Sessions", logging,
         ]
     ),
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
@@ -300,6 +302,7 @@ let testTargets: [Target] = [
     support("TestSupport", []),
     tests(.apis, "AWSAPITests", ["Simulation", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
+    tests(.cores, "AccessReviewTests", ["AccessReview"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
     tests(.cores, "AdviceTests", ["Advice"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),
