@@ -39,7 +39,7 @@ public final class Catalog {
     package var charge: (AccountID, _ steps: Int) -> Void = { _, _ in }
     /// Begins the keys of rows that are too large to read at the start.
     package static let bulkPrefix: String = "bulk-"
-    static let epochKey = "meta/epoch"
+    package static let epochKey = "meta/epoch"
     static let hostedKey = "meta/hosted"
 
     /// Creates an empty catalog; call ``load(completion:)`` before anything else.
