@@ -53,10 +53,13 @@ package final class GuardrailSurvey {
     private let supposed: GuardrailSet
     /// The stored guardrail of the same name, if it takes Busbar's own work for the root's.
     private let replaced: GuardrailSet?
+    /// The routes that these stop in the same way are left out.
+    private let baseline: GuardrailSet?
     private var report: Report = Report()
     private var router: EventRouter { node.router }
 
-    package init(of guardrail: Guardrail, in node: AssembledNode) {
+    package init(of guardrail: Guardrail, beyond baseline: GuardrailSet? = nil, in node: AssembledNode) {
+        self.baseline = baseline
         self.node = node
         self.guardrail = guardrail
         supposed = GuardrailSet([guardrail])
@@ -65,7 +68,8 @@ package final class GuardrailSurvey {
 
     /// The stored guardrail whose meaning changes when it is put again; nil if there is none.
     package static func replaced(by guardrail: Guardrail, in node: AssembledNode) -> Guardrail? {
-        node.router.decider.guardrails.guardrails.first { $0.name == guardrail.name && $0.bindsOwnWorkAsRoot }
+        guard !guardrail.bindsOwnWorkAsRoot else { return nil }
+        return node.router.decider.guardrails[guardrail.name].flatMap { $0.bindsOwnWorkAsRoot ? $0 : nil }
     }
 
     package func run(completion: @escaping StoreCompletion<Report>) {
@@ -107,7 +111,7 @@ package final class GuardrailSurvey {
         router.clock.inPieces(resources[...], for: .account(account)) { [self] routes in
             check(routes())
         } then: { [self] in
-            checkSources(of: account)
+            if baseline == nil { checkSources(of: account) }
             guard router.schedules.count(of: account) > 0 else { return completion(.success(())) }
             let visit: (ScheduleAddress, Schedule) -> Void = { [self] in check(router.targets.routes(of: $1, at: $0)) }
             router.schedules.visit(account, visit, completion: completion)
@@ -115,7 +119,8 @@ package final class GuardrailSurvey {
     }
 
     /// Lists each target of a resource once, with the first action that is refused.
-    private func check(_ routes: [StoredRoute]) {
+    private func check(_ all: [StoredRoute]) {
+        let routes: [StoredRoute] = withoutBaseline(all)
         guard !routes.isEmpty else { return }
         var stopped: Set<TextKey> = []
         router.decider.supposing(supposed) {
@@ -141,6 +146,14 @@ package final class GuardrailSurvey {
                     report.otherOpened += 1
                 }
             }
+        }
+    }
+
+    /// Without the routes that the baseline denies, and those that cannot be asked.
+    private func withoutBaseline(_ routes: [StoredRoute]) -> [StoredRoute] {
+        guard let baseline else { return routes }
+        return router.decider.supposing(baseline) {
+            routes.filter { route in route.refusal.map { $0().flatMap(GuardrailRefusal.init) == nil } ?? false }
         }
     }
 

@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import EventModel
 import EventPattern
@@ -152,17 +153,15 @@ extension EventService {
         }
     }
 
-    /// The fields of a pattern that are condition keys (spec: control §8.7).
-    private static let patternPaths: [String] = [
-        "source", "detail-type", "detail.userIdentity.principalId", "detail.service", "detail.eventTypeCode",
-    ]
-
-    static let patternKeys: [String] = patternPaths.map { "events:\($0)" }
+    /// The condition keys of a pattern (spec: control §8.7).
+    static let patternKeys: [String] = ConditionKey.patternPaths.map { "events:\($0)" }
 
     static func conditions(of pattern: String?, work: WorkBudget) -> ConditionValues {
         // If the budget runs out here, the policies refuse the call.
         guard let pattern, let parsed = try? Pattern.parse(pattern, mode: .stored, work: work) else { return [] }
-        return patternPaths.map { ("events:\($0)", parsed.literalStrings(at: $0)) }.filter { !$0.values.isEmpty }
+        return ConditionKey.patternPaths.map { ("events:\($0)", parsed.literalStrings(at: $0)) }.filter {
+            !$0.values.isEmpty
+        }
     }
 
     private func putRule(_ request: Request<RuleAddress, RuleFields>, _ answer: @escaping Respond) throws(AWSError) {

@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import BusFeeds
 import EventModel
@@ -16,6 +17,21 @@ struct SubscriberAuthority {
     static let filterKeys: [String] = [
         "events:ContentFilterPresent", "events:Metadata/", "events:source", "events:detail-type",
     ]
+
+    /// A subscriber as a call leaves it.
+    struct Definition {
+        let name: String
+        let bus: RetainedBusARN
+        let filter: FeedFilter
+        let configuration: JSONObject
+        let tags: [Tag]
+        /// The classic actions that would have the effect of the call.
+        let actions: [String]
+        /// Whether the call needs a permission on the bus.
+        let choosesEvents: Bool
+        /// The keys of the call's tags; nil if it cannot have any.
+        var requestTags: ConditionValues?
+    }
 
     private let scope: RetainedScope
     private let access: CallAuthorizer
@@ -54,6 +70,34 @@ struct SubscriberAuthority {
         seen.policy = nil
         try access.requireNoDenial(of: action, forAnyEventOf: seen, conditions: conditions)
         try checkDecrypting(bus)
+    }
+
+    /// Asks the guardrails about the rule that would do what a call makes the subscriber do, on the subscriber and on its bus.
+    ///
+    /// The filter is valid, and `conditions` are those of the call's own action.
+    func checkAsRule(_ definition: Definition, for action: String, conditions: ConditionValues) throws(AWSError) {
+        guard !router.decider.guardrails.isEmpty, !definition.actions.isEmpty else { return }
+        let bus: RetainedBusARN = definition.bus
+        var rule = SubscriberRule(
+            named: definition.name,
+            of: resource.account,
+            on: bus.description,
+            actions: definition.actions
+        )
+        .knowing(.resourceTags, definition.tags.map { ("aws:ResourceTag/\($0.key)", [$0.value]) })
+        do throws(FeedRefusal) { rule = try rule.filtered(by: definition.filter) } catch {
+            throw AWSError(refusal: error)
+        }
+        if let tags = definition.requestTags { rule = rule.knowing(.requestTags, tags) }
+        let written: String = definition.configuration["InvokeConfiguration"]?.object?["TargetArn"]?.string ?? ""
+        let target: [String] = router.resources.targetNames([written], caller: resource.account).arns
+        let whole: SubscriberRule = rule.knowing(.target, [("events:TargetArn", target)])
+        try access.require(action, on: resource.defining(whole), conditions: conditions, needsAllow: false)
+        // For the owner of the bus, the target is in the subscriber's account. Its cell asks about that.
+        var seen: PolicyResource = scope.buses.resource(bus).defining(rule)
+        if bus.account != resource.account { seen = seen.inRemoteCell }
+        guard definition.choosesEvents else { return }
+        try access.require(action, on: seen, conditions: Self.conditions(of: definition.filter), needsAllow: false)
     }
 
     /// Checks a caller who has the events of a bus decrypted and sent elsewhere. Only the cell of the bus knows its key.

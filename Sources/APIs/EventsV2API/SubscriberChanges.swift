@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import BusFeeds
 import EventModel
@@ -42,8 +43,21 @@ struct SubscriberChanges {
         }
         .tagging(as: "events:TagResource") { $0.fields.tags }
         .checking(Self.onBus(action)) { request throws(AWSError) in
-            try SubscriberAuthority(request, in: scope)
-                .checkReading(request.fields.bus, with: request.fields.request.filter ?? FeedFilter(), as: action)
+            let fields: NewSubscriber = request.fields
+            let definition = SubscriberAuthority.Definition(
+                name: request.address.name,
+                bus: fields.bus,
+                filter: fields.request.filter ?? FeedFilter(),
+                configuration: fields.request.configuration,
+                tags: fields.tags.tags,
+                actions: SubscriberRule.creating,
+                choosesEvents: true,
+                requestTags: fields.tags.conditions
+            )
+            let authority = SubscriberAuthority(request, in: scope)
+            try authority.checkReading(fields.bus, with: definition.filter, as: action)
+            let keys: ConditionValues = SubscriberAuthority.conditions(of: definition.filter) + fields.tags.conditions
+            try authority.checkAsRule(definition, for: action, conditions: keys)
         }
         .passing(SubscriberAuthority.roleUser(in: router, arn: \.arn)) { [$0.fields.request.role] }
         .checking(CausedAction.ofTargets) { request throws(AWSError) in
@@ -121,6 +135,17 @@ struct SubscriberChanges {
         }
         let configuration: JSONObject = request.configuration(after: former.configuration)
         let isChanged: Bool = configuration != former.configuration
+        let definition = SubscriberAuthority.Definition(
+            name: former.arn.name,
+            bus: former.bus,
+            filter: request.filter ?? former.filter,
+            configuration: configuration,
+            tags: former.tags,
+            actions: request.classicActions(after: former),
+            choosesEvents: hasNewFilter
+        )
+        let keys: ConditionValues = SubscriberAuthority.conditions(of: definition.filter)
+        try authority.checkAsRule(definition, for: "events:UpdateSubscriber", conditions: keys)
         // Whoever may update a subscriber can stop or describe it.
         guard hasNewFilter || isChanged || request.isRunning == true && !former.isRunning else { return }
         if !hasNewFilter { try authority.checkDecrypting(former.bus) }

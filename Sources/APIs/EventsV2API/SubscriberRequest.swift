@@ -73,6 +73,18 @@ struct SubscriberRequest {
         return result
     }
 
+    /// The classic actions that would change a rule as this request changes a subscriber.
+    func classicActions(after former: SubscriberRecord) -> [String] {
+        var actions: [String] = []
+        let hasNewFilter: Bool = filter.map { $0 != former.filter } ?? false
+        if hasNewFilter || description.map({ $0 != former.description }) == true { actions.append("events:PutRule") }
+        if configuration(after: former.configuration) != former.configuration { actions.append("events:PutTargets") }
+        if let isRunning, isRunning != former.isRunning {
+            actions.append(isRunning ? "events:EnableRule" : "events:DisableRule")
+        }
+        return actions
+    }
+
     func apply(to record: inout SubscriberRecord) {
         record.configuration = configuration(after: record.configuration)
         if let description { record.description = description }

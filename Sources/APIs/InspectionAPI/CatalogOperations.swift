@@ -1,4 +1,5 @@
 import AWSWire
+import AccessPolicy
 import Authorization
 import BusFeeds
 import Cluster
@@ -86,7 +87,8 @@ struct CatalogOperations {
     {
         guard case .classic(let address) = bus else {
             let resource: PolicyResource = Self.seen(bus.resource(router, service.retained), by: caller)
-            return ("events:CreateSubscriber", resource, [("events:ContentFilterPresent", ["false"])])
+            let rule = SubscriberRule(named: "*", of: caller, on: bus.arn, actions: SubscriberRule.creating)
+            return ("events:CreateSubscriber", resource.defining(rule), [("events:ContentFilterPresent", ["false"])])
         }
         let rule: PolicyResource = router.resources.rule(OwnerAccess.ruleName(of: caller), on: address, caller: caller)
             .resource

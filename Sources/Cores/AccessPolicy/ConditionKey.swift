@@ -26,6 +26,11 @@ public struct ConditionKey: Hashable, Sendable, CustomStringConvertible {
     /// The number that tables hold; zero for names without one.
     var code: UInt8 { known?.rawValue ?? 0 }
 
+    /// The paths in a rule's pattern whose literal strings are the values of the keys `events:PATH`.
+    package static let patternPaths: [String] = [
+        "source", "detail-type", "detail.userIdentity.principalId", "detail.service", "detail.eventTypeCode",
+    ]
+
     /// A tag of the caller.
     public static func principalTag(_ tag: String) -> ConditionKey { ConditionKey("aws:PrincipalTag/" + tag) }
     /// A tag that the request attaches.

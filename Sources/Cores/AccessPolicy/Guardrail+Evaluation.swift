@@ -19,6 +19,8 @@ package struct GuardrailMatch: Equatable {
     /// The position of the statement, from zero.
     package var index: Int = 0
     package var sid: String?
+    /// The classic action and resource that the statement denies, if it does not name the request itself.
+    package var counterpart: String?
 
     /// The match as a decision of a service control policy.
     package var refusal: PolicyDecision.Refusal {
@@ -58,11 +60,11 @@ package struct BindingGuardrails {
     }
 
     /// The first statement that denies a request, or else the first that may. Nil if none does.
-    package func match(_ request: AuthorizationRequest) -> GuardrailMatch? {
+    package func match(_ request: AuthorizationRequest, or counterparts: [ClassicCounterpart]) -> GuardrailMatch? {
         var open: GuardrailMatch?
         for kind in Guardrail.Kind.allCases {
             for guardrail in kind == .serviceControl ? ofPrincipal : ofResource {
-                guard let found = guardrail.match(request, as: kind) else { continue }
+                guard let found = guardrail.match(request, or: counterparts, as: kind) else { continue }
                 if found.outcome == .denies { return found }
                 open = open ?? found
             }
@@ -72,26 +74,40 @@ package struct BindingGuardrails {
 }
 
 extension Guardrail {
-    fileprivate func match(_ request: AuthorizationRequest, as kind: Kind) -> GuardrailMatch? {
+    fileprivate func match(_ request: AuthorizationRequest, or counterparts: [ClassicCounterpart], as kind: Kind)
+        -> GuardrailMatch?
+    {
         guard let policy else { return GuardrailMatch(name: name, kind: kind, outcome: .unreadable) }
         var open: GuardrailMatch?
         for index in policy.tables.statements.indices {
             let statement: CompiledStatement = policy.tables.statements[index]
-            guard statement.isDeny, statement.hasPrincipals == (kind == .resourceControl),
-                policy.tables.matches(deny: statement, request)
-            else { continue }
+            guard statement.isDeny, statement.hasPrincipals == (kind == .resourceControl) else { continue }
+            var classic: AuthorizationRequest?
+            if !policy.tables.matches(deny: statement, request) {
+                classic = counterparts.first { denies($0, by: index, in: policy.tables) }?.request
+                guard classic != nil else { continue }
+            }
             let written: PolicyStatement = policy.document.statements[index]
             let found: GuardrailMatch = GuardrailMatch(
                 name: name,
                 kind: kind,
                 outcome: written.outcome(with: request.unknownKeys),
                 index: index,
-                sid: written.sid
+                sid: written.sid,
+                counterpart: classic.map { "\($0.action) on \($0.resource)" }
             )
             if found.outcome == .denies { return found }
             open = open ?? found
         }
         return open
+    }
+
+    private func denies(_ counterpart: ClassicCounterpart, by index: Int, in tables: PolicyTables) -> Bool {
+        let statement: CompiledStatement = tables.statements[index]
+        return classicFacts[index]?.isDisjoint(with: counterpart.lacking) == true
+            && counterpart.isNamed(by: statement, in: tables)
+            && tables.principalMatch(statement, counterpart.request.principal.storage) != PrincipalMatch.none
+            && tables.conditionsHold(statement, counterpart.request)
     }
 }
 

@@ -28,6 +28,8 @@ public struct Guardrail: Sendable, Equatable {
     public package(set) var bindsOwnWorkAsRoot: Bool = false
     /// Nil if the document cannot be read. No request that it might bind can then be decided.
     let policy: CompiledPolicy?
+    /// For each statement that covers ``ClassicCounterpart``s, the keys of rules on which it depends. Nil for any other.
+    private(set) var classicFacts: [SubscriberRule.Facts?]
 
     /// Creates a guardrail from any texts. Check ``fault`` before a new one is stored.
     public init(name: String, attachments: [Attachment], document: String) {
@@ -37,6 +39,21 @@ public struct Guardrail: Sendable, Equatable {
         }
         self.document = document
         policy = PolicyDocument(stored: document, attachment: .guardrail).map { CompiledPolicy($0) }
+        classicFacts = (policy?.document.statements ?? []).map { $0.isClassic ? SubscriberRule.Facts(of: $0) : nil }
+    }
+
+    /// The same as version 0.6.0 enforces it: each statement denies only what it names.
+    package var withoutCounterparts: Guardrail {
+        var literal: Guardrail = self
+        literal.classicFacts = classicFacts.map { _ in nil }
+        return literal
+    }
+
+    /// The same with other attachments.
+    package func attached(to attachments: [Attachment]) -> Guardrail {
+        var changed = Guardrail(name: name, attachments: attachments, document: document)
+        changed.bindsOwnWorkAsRoot = bindsOwnWorkAsRoot
+        return changed
     }
 
     /// The kinds of its statements.
@@ -49,12 +66,19 @@ public struct Guardrail: Sendable, Equatable {
 
     /// Why this cannot be a new guardrail; nil if it can.
     public var fault: String? {
+        attachments.isEmpty ? Self.attachmentRule : attachmentFault ?? contentFault
+    }
+
+    private static let attachmentRule: String =
+        "a guardrail is attached to between 1 and \(maximumAttachments) organizations, paths or accounts"
+
+    /// Nil unless it has too many attachments.
+    package var attachmentFault: String? { attachments.count > Self.maximumAttachments ? Self.attachmentRule : nil }
+
+    /// Why a new guardrail cannot have this name or this policy; nil if it can.
+    package var contentFault: String? {
         guard Self.isName(name) else {
             return "the name of a guardrail has 1 to \(Self.maximumNameBytes) letters, digits, hyphens and underscores"
-        }
-        guard (1...Self.maximumAttachments).contains(attachments.count) else {
-            return
-                "a guardrail is attached to between 1 and \(Self.maximumAttachments) organizations, paths or accounts"
         }
         guard document.utf8.count <= Self.maximumBytes else {
             return "the policy is longer than \(Self.maximumBytes) bytes"
@@ -119,7 +143,8 @@ extension Guardrail {
             }
         }
 
-        func covers(_ account: AccountID, in place: OrganizationPlace?) -> Bool {
+        /// Whether it binds an account that has this place.
+        package func covers(_ account: AccountID, in place: OrganizationPlace?) -> Bool {
             switch self {
             case .account(let attached): return attached == account
             case .organization(let id): return place?.id.utf8.elementsEqual(id.utf8) ?? false

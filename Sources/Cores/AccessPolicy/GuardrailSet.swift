@@ -17,6 +17,9 @@ public struct GuardrailSet: Sendable, Equatable {
     /// Whether there is no guardrail.
     public var isEmpty: Bool { guardrails.isEmpty }
 
+    /// The guardrail of a name.
+    package subscript(name: String) -> Guardrail? { guardrails.first { TextKey($0.name) == TextKey(name) } }
+
     /// The set with a guardrail, which replaces one of the same name.
     public func putting(_ guardrail: Guardrail) -> GuardrailSet {
         GuardrailSet(removing(guardrail.name).guardrails + [guardrail])

@@ -22,10 +22,13 @@ extension ApplicablePolicies {
 
 extension BindingGuardrails {
     /// Whether a statement that applies to the caller and to the bus hides a field. A guardrail that cannot be read may hide any.
-    package func hidesFields(from request: AuthorizationRequest) -> Bool {
+    package func hidesFields(from request: AuthorizationRequest, or counterparts: [ClassicCounterpart]) -> Bool {
         func hides(_ guardrail: Guardrail, hasPrincipals: Bool) -> Bool {
             guard let tables = guardrail.policy?.tables else { return true }
-            return tables.statements(aboutFieldsOf: request).contains { $0.hasPrincipals == hasPrincipals }
+            let classic: [CompiledStatement] = counterparts.flatMap { counterpart in
+                tables.statements(aboutFieldsOf: counterpart.request) { guardrail.classicFacts[$0] != nil }
+            }
+            return (tables.statements(aboutFieldsOf: request) + classic).contains { $0.hasPrincipals == hasPrincipals }
         }
         return ofPrincipal.contains { hides($0, hasPrincipals: false) }
             || ofResource.contains { hides($0, hasPrincipals: true) }
@@ -34,9 +37,12 @@ extension BindingGuardrails {
 
 extension PolicyTables {
     /// The statements whose effect on a request may depend on the field.
-    fileprivate func statements(aboutFieldsOf request: AuthorizationRequest) -> [CompiledStatement] {
+    fileprivate func statements(
+        aboutFieldsOf request: AuthorizationRequest,
+        at isIncluded: (Int) -> Bool = { _ in true }
+    ) -> [CompiledStatement] {
         let isVariable: Bool = templates.contains { $0.variables.contains(.field) }
-        return statements.filter { statement in
+        return statements.indices.filter(isIncluded).map { statements[$0] }.filter { statement in
             actionMatches(statement, request)
                 && principalMatch(statement, request.principal.storage) != PrincipalMatch.none
                 && (isVariable || dependsOnlyOnField(statement, request))

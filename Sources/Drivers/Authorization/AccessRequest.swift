@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import SansIO
 
@@ -58,6 +59,8 @@ public struct AccessRequest: Sendable {
     package var isForSomeEvent: Bool = false
     /// Whether a subject of another cell is the role of a poller, which names no source but is no client either.
     var isFromPoller: Bool = false
+    /// See ``PolicyResource/rule``.
+    let rule: SubscriberRule?
 
     /// Creates a request. The resource determines its tags, `aws:RequestedRegion` and the partition of the subject.
     public init(
@@ -87,6 +90,7 @@ public struct AccessRequest: Sendable {
         region = resource.region
         resourceTags = resource.tags
         resourceKeys = resource.attributes
+        rule = resource.rule
     }
 
     /// The resource on whose behalf the subject acts. A service that serves a client, as for a webhook, has one too.

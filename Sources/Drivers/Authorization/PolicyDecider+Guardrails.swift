@@ -84,7 +84,8 @@ extension PolicyDecider {
             let statement: String = "statement \(match.index + 1)" + (match.sid.map { " (\($0))" } ?? "")
             let holder: String = match.kind == .serviceControl ? "caller" : "resource"
             let lines: [String] = [
-                "denied by \(statement) of guardrail \(match.name), which binds the account of the \(holder)",
+                "denied by \(statement) of guardrail \(match.name), which binds the account of the \(holder)"
+                    + (match.counterpart.map { ". It denies the classic counterpart, \($0)" } ?? ""),
                 "No policy of an account overrides a guardrail. Only the operator can change it.",
             ]
             return AccessExplanation(verdict: .denied(text), lines: lines)
@@ -118,7 +119,26 @@ extension PolicyDecider {
         let policies: ApplicablePolicies = binding.policies(of: request.resourceAccount)
         var question: AuthorizationRequest = guardrailQuestion(request, by: actor(of: request), for: policies)
         if isHostedElsewhere(request.owner) { question.unknownKeys.insert(.resourceTags) }
-        return !policies.spend(on: question, from: work) || binding.hidesFields(from: question)
+        guard let counterparts = counterparts(of: question, for: request, under: policies, work: work) else {
+            return true
+        }
+        return binding.hidesFields(from: question, or: counterparts)
+    }
+
+    /// The classic counterparts of a question. It takes the steps for deciding them and the question; nil if there are not enough.
+    private func counterparts(
+        of question: AuthorizationRequest,
+        for request: AccessRequest,
+        under policies: ApplicablePolicies,
+        work: WorkBudget
+    ) -> [ClassicCounterpart]? {
+        guard policies.spend(on: question, from: work) else { return nil }
+        let all: [ClassicCounterpart] = ClassicCounterpart.all(
+            of: question,
+            defining: request.rule,
+            busOfSubscriber: busOfSubscriber
+        )
+        return all.allSatisfy { policies.spend(on: $0.request, from: work) } ? all : nil
     }
 
     /// The other policies refuse a subject that does not exist.
@@ -151,10 +171,10 @@ extension PolicyDecider {
         let account: AccountID = request.subject.account
         let policies: ApplicablePolicies = binding.policies(of: request.resourceAccount)
         let question: AuthorizationRequest = guardrailQuestion(request, by: actor, for: policies)
-        guard policies.spend(on: question, from: work) else {
+        guard let counterparts = counterparts(of: question, for: request, under: policies, work: work) else {
             return GuardrailFinding(text: Self.excess(request), match: nil)
         }
-        guard let match = binding.match(question) else { return nil }
+        guard let match = binding.match(question, or: counterparts) else { return nil }
         let guardrail: String = "guardrail \(match.name)"
         let text: String =
             switch match.outcome {

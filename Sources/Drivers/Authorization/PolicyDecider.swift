@@ -55,6 +55,8 @@ public final class PolicyDecider: AccessDecider {
     var removedAccounts: [AccountID: AccountPlace] = [:]
     /// Whether another cell is known to host an account.
     package var isHostedElsewhere: (AccountID) -> Bool = { _ in false }
+    /// Finds the ARN of the bus that a subscriber of this cell reads, by the subscriber's ARN.
+    package var busOfSubscriber: (String) -> String? = { _ in nil }
     /// Called when guardrails may refuse more than before, so that calls which wait are authorized anew.
     package var guardrailObservers: [(PolicyDecider) -> Void] = []
     /// Called when the identities, access keys, KMS keys or state of an account change; with nil for declared identities and guardrails. It must decide nothing.

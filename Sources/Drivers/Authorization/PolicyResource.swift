@@ -1,3 +1,4 @@
+import AccessPolicy
 import EventModel
 import Queues
 
@@ -30,6 +31,8 @@ public struct PolicyResource: Sendable {
     package var hasUnknownAliases: Bool = false
     /// Whether the ARN is that of an alias which this cell does not have. Its own cell may know what it stands for.
     package var isUnresolvedAlias: Bool = false
+    /// For a subscriber or its bus, the rule that guardrails see in a request that defines the subscriber.
+    package var rule: SubscriberRule?
 
     package init(
         arn: String,

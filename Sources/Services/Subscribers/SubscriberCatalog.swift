@@ -39,6 +39,9 @@ package final class SubscriberCatalog {
         host.onRevoked = { [weak self] in self?.noteRevoked($0) }
         router.durableServices.add(pumps.positions, table, detachments.table, pumps)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }
+        router.decider.busOfSubscriber = { [weak self] in
+            SubscriberARN($0).flatMap { self?.record($0)?.bus.description }
+        }
         router.registerResolver { [weak self] in SubscriberARN($0).flatMap { self?.resource($0) } }
     }
 

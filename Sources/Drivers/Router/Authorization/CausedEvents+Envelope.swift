@@ -4,7 +4,8 @@ import EventModel
 extension CausedEvents {
     /// The events that the target of a schedule puts to a bus.
     package init(ofScheduled target: JSONObject) {
-        let parameters: JSONObject? = target["EventBridgeParameters"]?.object
+        let parameters: JSONObject? = (target["EventBridgeParameters"] ?? target["EventBridgePutEventsV2Parameters"])?
+            .object
         self.init(
             sources: [parameters?["Source"]?.string].compactMap(\.self),
             detailTypes: [parameters?["DetailType"]?.string].compactMap(\.self),

@@ -31,7 +31,9 @@ extension TargetDispatcher {
         let target: RuleTarget = kind.target
         let destination: String = target.revision.target.arn
         var found: [StoredRoute] = []
-        if let action = kinds.deliveryAction(to: destination) {
+        if target.revision.target.definition["EventBridgePutRawEventsParameters"]?.object != nil {
+            found.append(rawRoute(of: target, named: arn))
+        } else if let action = kinds.deliveryAction(to: destination) {
             let isExternal: Bool = type(of: kind).isExternal
             let isBus: Bool = action == Initiator.action && !isExternal
             found.append(
@@ -41,6 +43,9 @@ extension TargetDispatcher {
                     return context.authorizer.refusal(of: action, on: resource, from: target)?.message.withoutQuotes
                 }
             )
+            if target.revision.subscriber != nil, target.revision.leadsToRetainedBus {
+                found.append(rawRoute(of: target, named: arn))
+            }
         } else if ARN(destination).flatMap(OperationName.init) != nil {
             found.append(StoredRoute(arn, of: target.account, "*", on: destination, refusal: nil))
         }
@@ -64,6 +69,26 @@ extension TargetDispatcher {
             target: Target(key: 0, id: "schedule", arn: arn, definition: definition)
         )
         return routes(of: kinds.prepare(revision), named: address.arn, events: [CausedEvents(ofScheduled: definition)])
+    }
+
+    /// The route by which a schedule or a subscriber sends data without an envelope to a retained bus.
+    private func rawRoute(of target: RuleTarget, named arn: String) -> StoredRoute {
+        let destination: String = target.revision.target.arn
+        let action: String = "events:PutRawEvents"
+        return StoredRoute(arn, of: target.account, action, on: destination) { [self] in
+            let work: WorkBudget = context.work(of: target.account)
+            if let role = target.sender.role, let failure = context.authorizer.refusalToAssume(role, work: work) {
+                return failure.message.withoutQuotes
+            }
+            let request = AccessRequest(
+                subject: target.sender.subject,
+                action: action,
+                resource: resource(destination, of: target, isExternal: false),
+                origin: target.origin,
+                keys: [("events:eventBusInvocation", [target.isScheduled ? "false" : "true"])]
+            )
+            return context.decider.guardrailRefusal(of: request, work: work)
+        }
     }
 
     private func resource(_ arn: String, of target: RuleTarget, isExternal: Bool) -> PolicyResource {

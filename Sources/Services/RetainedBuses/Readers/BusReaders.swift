@@ -93,7 +93,7 @@ package final class BusReaders: OwnerFeed {
     package func entitlement(of author: Subscription, on bus: RetainedBusARN, filter: FeedFilter = FeedFilter())
         throws(FeedRefusal) -> Entitlement
     {
-        try access.entitlement(of: author, keys: try filter.conditionKeys(), on: access.link(of: author, to: bus))
+        try access.entitlement(ofNew: author, filter: filter, on: access.link(of: author, to: bus))
     }
 
     /// Only the limits of that, for a reader whom another action lets see the events.

@@ -9,6 +9,7 @@ import SansIO
 /// Asks the policy of a bus and the guardrails of its owner about subscribers. It keeps no answer, so a change holds at once.
 struct ReaderAccess {
     private static let action: String = "events:CreateSubscriber"
+    private static let lasting: [String] = ["events:PutTargets"]
     private static let maximumTextBytes: Int = 2_048
 
     let buses: RetainedBusCatalog
@@ -60,7 +61,7 @@ struct ReaderAccess {
         let bus: PolicyResource = buses.resource(link.bus)
         // The API has asked all policies about the owner's own principals, with their whole request.
         guard link.subscriber.account != link.bus.account else { return }
-        _ = try entitlement(of: author, keys: keys, on: link)
+        _ = try entitlement(ofNew: author, filter: attachment.filter, on: link)
         let origin: RequestOrigin = .node(in: link.bus.region)
         _ = try Entitlement(work: context.work(about: author.account)) { events, work in
             let action: String = isUpdate ? "events:UpdateSubscriber" : Self.action
@@ -178,12 +179,53 @@ struct ReaderAccess {
         }
     }
 
-    func entitlement(of author: Subscription, keys: ConditionValues, on link: FeedLink) throws(FeedRefusal)
+    /// What an author would get with a new subscriber, or with a new filter.
+    func entitlement(ofNew author: Subscription, filter: FeedFilter, on link: FeedLink) throws(FeedRefusal)
         -> Entitlement
+    {
+        let keys: ConditionValues = try filter.conditionKeys()
+        let rule: SubscriberRule? = try rule(of: link, actions: SubscriberRule.creating)?.filtered(by: filter)
+        return try entitlement(of: author, keys: keys, on: link, as: rule)
+    }
+
+    /// A subscription to a classic bus lasts while its author could put its target.
+    private func entitlement(of author: Subscription, keys: ConditionValues, on link: FeedLink) throws(FeedRefusal)
+        -> Entitlement
+    {
+        try entitlement(of: author, keys: keys, on: link, as: rule(of: link, actions: Self.lasting))
+    }
+
+    /// For the guardrails of the owner, a subscriber of another account is a rule whose target is a bus of that account.
+    private func rule(of link: FeedLink, actions: [String]) -> SubscriberRule? {
+        let subscriber: SubscriberARN = link.subscriber
+        guard subscriber.account != link.bus.account, context.decider.isGuarded(link.bus.account) else { return nil }
+        let inbox = ARN(
+            service: "events",
+            region: subscriber.region,
+            account: "\(subscriber.account)",
+            resource: "event-bus/*"
+        )
+        return SubscriberRule(
+            named: subscriber.name,
+            of: subscriber.account,
+            on: link.bus.description,
+            actions: actions
+        )
+        .knowing(.target, [("events:TargetArn", [inbox.description])])
+    }
+
+    private func entitlement(
+        of author: Subscription,
+        keys: ConditionValues,
+        on link: FeedLink,
+        as rule: SubscriberRule?
+    )
+        throws(FeedRefusal) -> Entitlement
     {
         let work: WorkBudget = context.work(about: author.account)
         let isOwn: Bool = link.subscriber.account == link.bus.account
-        let (bus, caller): (PolicyResource, AccessRequest.Subject) = (buses.resource(link.bus), subject(author))
+        let bus: PolicyResource = buses.resource(link.bus).defining(rule)
+        let caller: AccessRequest.Subject = subject(author)
         let origin: RequestOrigin =
             isOwn
             ? .service(sourceARN: link.subscriber.description, account: author.account) : .node(in: link.bus.region)
@@ -215,7 +257,7 @@ struct ReaderAccess {
         let request: AccessRequest = EventChoice.any.request(
             by: subject(reader.record.attachment.author),
             action: Self.action,
-            on: buses.resource(link.bus),
+            on: buses.resource(link.bus).defining(rule(of: link, actions: Self.lasting)),
             from: .node(in: link.bus.region),
             keys: keys
         )
