@@ -22,19 +22,22 @@ package final class CellHistory {
     private let lock: Int32?
 
     private static let pieceBytes = 4 << 20
+    private static let readingAttempts: Int = 5
 
     /// Opens a log.
     ///
     /// - Parameter given: the directory of the log, or a data directory that has one.
     /// - Throws: `failed` when there is no log or its node runs, `corrupt` when the log is damaged.
-    package init(at given: String) throws(StoreError) {
+    package convenience init(at given: String) throws(StoreError) { try self.init(at: given, isLocking: true) }
+
+    private init(at given: String, isLocking: Bool) throws(StoreError) {
         let places = ["", "/log", "/cell/log"].map { given + $0 }
         guard let path = places.first(where: { FilePart.size(of: $0 + "/state") != nil }) else {
             let what = "name the data directory of a node of the cell, or the directory cell/log in it"
             throw StoreError(.failed, "\(given) has no log of a cell: \(what)")
         }
         self.path = path
-        let lock = try CellHistory.lock(path)
+        let lock: Int32? = isLocking ? try CellHistory.lock(path) : nil
         self.lock = lock
         do throws(LogError) {
             log = try CellLog(files: UnchangedLogFiles(path: path))
@@ -151,6 +154,36 @@ package final class CellHistory {
             last = first - 1
         }
         return time
+    }
+
+    /// The configuration entries with a prefix in the data directory of any node, which may run.
+    ///
+    /// The tables of a member lack its latest changes, so these come from its log.
+    package static func configuration(prefix: String, in data: String) throws(StoreError) -> [ConfigurationEntry] {
+        guard CellDirectory.exists(in: data) else {
+            return try ReadOnlyRows.configuration(prefixes: [prefix], in: data)
+        }
+        // A log that grows or is cut while it is read looks corrupt.
+        for _ in 1..<readingAttempts {
+            do { return try CellHistory(at: data, isLocking: false).configuration(prefix: prefix, in: data) } catch {
+                continue
+            }
+        }
+        do { return try CellHistory(at: data, isLocking: false).configuration(prefix: prefix, in: data) } catch {
+            throw StoreError(.failed, "\(error.message), which a busy member that runs can also cause")
+        }
+    }
+
+    private func configuration(prefix: String, in data: String) throws(StoreError) -> [ConfigurationEntry] {
+        let stored: [ConfigurationEntry] = try ReadOnlyRows.configuration(prefixes: [prefix], in: data)
+        var rows: [TextKey: ConfigurationEntry] = Dictionary(uniqueKeysWithValues: stored.map { (TextKey($0.key), $0) })
+        _ = try readChanges(from: log.base.index + 1, upTo: log.lastIndex) { change throws(StoreError) in
+            for (key, entry) in try ReadOnlyRows.configuration(changedBy: change) where key.hasBytePrefix(prefix) {
+                rows[TextKey(key)] = entry
+            }
+            return true
+        }
+        return rows.sorted { $0.key < $1.key }.map(\.value)
     }
 
     /// Repeats all changes after the base in the store of the member.

@@ -1,3 +1,5 @@
+import AccessPolicy
+import AccessReview
 import AdminAPI
 import ArgumentParser
 import Enrollment
@@ -5,6 +7,7 @@ import EventModel
 import NodeSettings
 import NodeSupport
 import SansIO
+import Trust
 
 struct EdgeCommand: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -45,6 +48,9 @@ struct EdgeCommand: AsyncParsableCommand {
         @Flag(help: "Give the edge no organization, although it has had one.")
         var noOrganization: Bool = false
 
+        @Flag(help: "Do not ask before an account of a former edge leaves a guardrail.")
+        var yes: Bool = false
+
         @Option(
             parsing: .singleValue,
             help: "HOST:PORT that the edge dials; repeat it for several. By default this cell's members."
@@ -72,7 +78,23 @@ struct EdgeCommand: AsyncParsableCommand {
             }
         }
 
+        /// `--no-organization` names its gain.
+        private func review(with client: AdminClient) throws {
+            guard !noOrganization else { return }
+            let guardrails: [Guardrail] = try client.call(\.guardrails).guardrails.map(\.guardrail)
+            guard !guardrails.isEmpty else { return }
+            let change: AccessChange = GuardrailAccess.change(
+                inviting: name ?? "edge-\(account[0])",
+                accounts: account,
+                organization: organization,
+                among: try client.call(\.registry).entries.filter { $0.role == .edge },
+                under: guardrails
+            )
+            try Confirmation.review(change, yes: yes)
+        }
+
         func run() async throws {
+            try review(with: node.client())
             var input = try EdgeInput.with { ($0.seconds, $0.seeds) = (ttl, seed) }
             input.accounts = account.isEmpty ? nil : account
             (input.name, input.organization) = (name, noOrganization ? "" : organization)

@@ -105,6 +105,9 @@ struct RestartCommand: ScopedCommand {
             }
             if !store.additions.isEmpty { plan.steps.append("Earlier versions cannot open \(data) afterwards") }
         }
+        for warning in StoppedRoutes(of: configuration, in: file).warnings {
+            StandardStreams.say("warning: \(warning)")
+        }
         if !unit.client.isListening {
             plan.steps.append("\(unit.name) does not run, and is started")
         } else if try !unit.isMember || unit.client.ifAvailable(\.cell)?.members.count(where: \.votes) ?? 3 < 3 {

@@ -1,4 +1,5 @@
 import AccessPolicy
+import AccessReview
 import AdminAPI
 import ArgumentParser
 import EventModel
@@ -12,78 +13,27 @@ struct GuardrailCommand: ParsableCommand {
         subcommands: [Put.self, Remove.self, List.self, Show.self, Place.self]
     )
 
-    private static let reach: String = """
+    static let reach: String = """
         Run it in the issuing cell; a cell with certificates from your own CA keeps its own guardrails. It waits a few \
-        seconds for the other cells and the edges, and warns about each that has not confirmed the change.
+        seconds for the other cells and the edges. It names those that are out of reach, and fails if a cell refuses the change.
         """
 
-    private static func warn(about view: GuardrailChangeView) {
+    /// Names the cells and edges that lag, and throws if one of them will not follow.
+    static func conclude(_ view: GuardrailChangeView) throws {
         let limit: Int = 20
+        let late: [GuardrailLagView] = view.lagging.filter { $0.refuses != true }
         for warning in view.warnings { StandardStreams.say("Warning: \(warning)") }
-        for lag in view.lagging.prefix(limit) {
+        for lag in late.prefix(limit) {
             StandardStreams.say("Warning: \(lag.role) \(lag.name) has not confirmed the change: \(lag.problem)")
         }
-        if view.lagging.count > limit {
-            StandardStreams.say("Warning: \(view.lagging.count - limit) more lag; see `busbar guardrail list`.")
+        if late.count > limit {
+            StandardStreams.say("Warning: \(late.count - limit) more lag; see `busbar guardrail list`.")
         }
-    }
-
-    struct Put: ScopedCommand {
-        static let scope: CommandScope = .firstCell
-        static let configuration: CommandConfiguration = CommandConfiguration(
-            commandName: "put",
-            abstract: "Create a guardrail, or replace its policy and all its attachments.",
-            discussion: scope.help(GuardrailCommand.reach)
-        )
-
-        @Argument(help: "The name, which tenants see in refusals.")
-        var name: String
-        @Argument(help: "The policy document as JSON; - for standard input.")
-        var file: String
-        @Option(help: "An organization like o-acme, a path like o-acme/r-1/ou-2, or an account. Repeat it for several.")
-        var attach: [String] = []
-        @Flag(
-            help: "Store nothing, and list the existing routes that it would stop: in this cell, or in all of a group."
-        )
-        var dryRun: Bool = false
-        @Flag(help: "Print the list of --dry-run as JSON.")
-        var json: Bool = false
-        @OptionGroup var node: AdminOptions
-
-        func validate() throws {
-            if attach.isEmpty { throw ValidationError("Name an organization, a path or an account with --attach.") }
-            for text in attach where TypedAccount.meant(by: text) != nil { try AccountID.argument(text) }
-            if json, !dryRun { throw ValidationError("--json needs --dry-run.") }
+        let refusals: [String] = view.lagging.filter { $0.refuses == true }.map {
+            "\($0.role) \($0.name) does not take it: \($0.problem)"
         }
-
-        /// Throws unless the guardrail is valid.
-        func input() throws -> GuardrailInput {
-            let policy: String
-            do { policy = try TextFile.read(file, limit: .document) } catch {
-                throw ValidationError("\(file) cannot be read: \(error)")
-            }
-            let input: GuardrailInput = GuardrailInput(name: name, attachments: attach, policy: policy)
-            do { _ = try input.guardrail() } catch let refusal as AdminRefusal {
-                throw AdminClient.Failure(description: refusal.text)
-            }
-            return input
-        }
-
-        /// A dry run asks all cells itself.
-        func run(in group: LocalGroup) async throws {
-            if dryRun { return try await run() }
-            // Standard input can be read only once.
-            if file != "-" { GuardrailDryRun.warnOfOpenings(by: try input(), in: group) }
-            try await run(on: cells(in: group), of: group)
-        }
-
-        func run() async throws {
-            let input: GuardrailInput = try input()
-            if dryRun { return try await GuardrailDryRun.run(input, node: node, json: json) }
-            let view: GuardrailChangeView = try node.client().call(\.putGuardrail, input)
-            print("Guardrail \(name) is in force.")
-            GuardrailCommand.warn(about: view)
-        }
+        guard !refusals.isEmpty else { return }
+        throw Confirmation.Refused(reasons: ["the change is stored, and stays"] + refusals)
     }
 
     struct Remove: ScopedCommand {
@@ -101,7 +51,7 @@ struct GuardrailCommand: ParsableCommand {
         func run() async throws {
             let view: GuardrailChangeView = try node.client().call(\.removeGuardrail, GuardrailNameInput(name: name))
             print(view.changed ? "Guardrail \(name) is removed." : "There is no guardrail \(name).")
-            GuardrailCommand.warn(about: view)
+            try GuardrailCommand.conclude(view)
         }
     }
 
@@ -193,6 +143,8 @@ struct GuardrailCommand: ParsableCommand {
         var isOutside: Bool = false
         @Flag(help: "Withdraw the declaration.")
         var forget: Bool = false
+        @Flag(help: "Do not ask before the account leaves a guardrail.")
+        var yes: Bool = false
         @OptionGroup var node: AdminOptions
 
         private var input: PlaceInput {
@@ -210,13 +162,28 @@ struct GuardrailCommand: ParsableCommand {
         }
 
         func run() async throws {
-            let view: GuardrailChangeView = try node.client().call(\.placeAccount, input)
+            let client: AdminClient = try node.client()
+            let listing: GuardrailListing = try client.call(\.guardrails)
+            // A cell that has its guardrails from another refuses the declaration.
+            if listing.source == nil, let id = AccountID(account), let next = input.value {
+                let declared: GuardrailListing.Place? = listing.places.first { $0.account == id.description }
+                let former: AccountPlace? = declared.flatMap { PlaceInput(account: account, place: $0.place).value }
+                let guardrails: [Guardrail] = listing.guardrails.map(\.guardrail)
+                let change: AccessChange = GuardrailAccess.change(
+                    of: id,
+                    from: former ?? .unknown,
+                    to: next,
+                    under: guardrails
+                )
+                try Confirmation.review(change, yes: yes)
+            }
+            let view: GuardrailChangeView = try client.call(\.placeAccount, input)
             print(
                 forget
                     ? "Account \(account) is not declared."
                     : "Account \(account) is in \(organization ?? "no organization")."
             )
-            GuardrailCommand.warn(about: view)
+            try GuardrailCommand.conclude(view)
         }
     }
 }

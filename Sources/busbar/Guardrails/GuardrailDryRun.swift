@@ -1,7 +1,10 @@
+import AccessPolicy
+import AccessReview
 import AdminAPI
 import Assembly
 import EventModel
 import NodeSupport
+import Trust
 
 /// `busbar guardrail put --dry-run`: lists the routes that a guardrail would stop, in each cell that the command reaches.
 enum GuardrailDryRun {
@@ -15,18 +18,26 @@ enum GuardrailDryRun {
     private static let repetitions: Int = 2
     private static let pause: Duration = .seconds(2)
 
-    static func run(_ input: GuardrailInput, node: AdminOptions, json: Bool) async throws {
+    static func run(_ edit: GuardrailEdit, node: AdminOptions, json: Bool) async throws {
         let group: LocalGroup? = try node.group()
         if let group { CommandScope.announce("cells \(group.names.joined(separator: ", "))") }
+        // The first cell of a group issues the guardrails.
+        let client: AdminClient = try group?.cells.first?.client() ?? node.client()
+        let former: Guardrail? = try client.call(\.guardrails).guardrails.first { $0.name == edit.name }?.guardrail
+        let next: Guardrail = try edit.applied(to: former)
+        for gain in GuardrailAccess.change(from: former, to: next, by: edit).gains {
+            StandardStreams.say("Gain: \(gain).")
+        }
+        let input = GuardrailInput(next)
         var answers: [Answer] = []
         var failures: GroupAnswers<GuardrailDryRunView>?
-        for attempt in 0...repetitions {
+        for attempt in 0...repetitions where !next.attachments.isEmpty {
             if attempt > 0 { try await Task.sleep(for: pause) }
             failures = group?.ask { try $0.client().call(\.guardrailDryRun, input) }
             if let failures {
                 answers = failures.found.map { Answer(cell: $0.cell.name, view: $0.value) }
             } else {
-                answers = [Answer(cell: nil, view: try node.client().call(\.guardrailDryRun, input))]
+                answers = [Answer(cell: nil, view: try client.call(\.guardrailDryRun, input))]
             }
             guard answers.contains(where: { $0.view.routes.contains { $0.effect == .waits } }) else { break }
         }
@@ -45,13 +56,12 @@ enum GuardrailDryRun {
     }
 
     /// Lists the routes that open in the other cells of a group. Only a guardrail of version 0.4.0 has any, and only before it is replaced.
-    static func warnOfOpenings(by input: GuardrailInput, in group: LocalGroup) {
+    static func warnOfOpenings(by edit: GuardrailEdit, in group: LocalGroup) {
         let answers: GroupAnswers<[String]> = group.ask { (cell: GroupCell) throws -> [String] in
             let listing: GuardrailListing = try cell.client().call(\.guardrails)
-            let isAffected: Bool = listing.guardrails.contains {
-                $0.name == input.name && $0.bindsOwnWorkAsRoot == true
-            }
-            guard isAffected, listing.source != nil else { return [] }
+            let former: Guardrail? = listing.guardrails.first { $0.name == edit.name }?.guardrail
+            guard former?.bindsOwnWorkAsRoot == true, listing.source != nil else { return [] }
+            let input = GuardrailInput(try edit.applied(to: former))
             return try cell.client().call(\.guardrailDryRun, input).opened ?? []
         }
         for line in answers.found.flatMap(\.value) { StandardStreams.say("Warning: \(line)") }

@@ -14,7 +14,11 @@ struct ConfigCommand: AsyncParsableCommand {
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "check",
-            abstract: "List the errors and likely mistakes in a configuration file."
+            abstract: "List the errors and likely mistakes in a configuration file.",
+            discussion: """
+                Before an upgrade from 0.6.0, it also reads the node's store, and lists the routes that its guardrails will \
+                stop because they cover retained buses. The node can run or be stopped.
+                """
         )
 
         @Argument(help: "The YAML file.")
@@ -32,9 +36,12 @@ struct ConfigCommand: AsyncParsableCommand {
                     "the node starts only with an existing store, because \(EncryptionSettings.requirement)"
                 )
             }
-            let result: JSONObject = [
+            let stopped = StoppedRoutes(of: configuration, in: file)
+            warnings += stopped.warnings
+            var result: JSONObject = [
                 "warnings": .array(warnings.map(JSONValue.string)), "errors": .array(problems.map { .string("\($0)") }),
             ]
+            if !stopped.routes.isEmpty { result["stoppedRoutes"] = .array(stopped.json) }
             CommandOutput.show(result, as: warnings.map { "warning: \($0)" }, isJSON: json)
             guard problems.isEmpty else { throw ConfigurationFile.Invalid(file: file, problems: problems) }
             let peers = configuration.cluster.map { ", \($0.role.rawValue) node of \($0.trustDomain)" } ?? ""

@@ -32,8 +32,10 @@ def test_a_single_node_keeps_its_own(node):
     assert json.loads(node.run("guardrail", "show", "no-queues")) == json.loads(NO_QUEUES)
     assert node.run("guardrail", "list").splitlines()[1].split() == ["no-queues", "scp", A]
     mistyped = [nodes.BUSBAR, "guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", A, "--attach", "o-acmee"]
-    result = subprocess.run([*mistyped, "--admin", node.admin_url], capture_output=True, text=True, check=True)
-    assert "Warning: the attachment o-acmee binds no account" in result.stderr and A not in result.stderr
+    result = subprocess.run([*mistyped, "--admin", node.admin_url], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert result.returncode != 0 and "The attachment o-acmee binds no account" in result.stderr and A not in result.stderr
+    assert "o-acmee" not in node.run("guardrail", "list")
+    node.run(*mistyped[1:], "--yes")
     assert node.run("guardrail", "list").splitlines()[-1].split() == ["no-queues", "o-acmee"]
     assert node.run("guardrail", "remove", "no-queues") == "Guardrail no-queues is removed.\n"
     assert not is_bound(node.client("sqs", A))
@@ -61,7 +63,7 @@ def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, thro
         node.run("tenant", "remove", A, "--yes")
         return bound
 
-    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", ORGANIZATION)
+    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", ORGANIZATION, "--yes")
     assert is_bound_after(add("--organization", ORGANIZATION))
     refused = add()
     assert refused.status == 1 and f"the guardrails of its organization {ORGANIZATION} bind" in refused.errors
@@ -85,7 +87,7 @@ def test_a_removed_account_leaves_its_guardrails_only_on_request(workspace, thro
 
     path = f"{ORGANIZATION}/r-1/ou-1/"
     whole = ["--organization", ORGANIZATION, "--organization-path", path]
-    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", path)
+    node.run("guardrail", "put", "no-queues", document(NO_QUEUES), "--attach", path, "--detach", ORGANIZATION, "--yes")
     assert is_bound_after(add(*whole))
     node.kill()
     node.start()

@@ -34,8 +34,9 @@ def session(text):
     return boto3.Session(**{name.lower(): value for name, value in key}, region_name=REGION)
 
 
-def put_command(name, document, *targets):
-    return f"echo '{document}' | busbar guardrail put {name} - " + " ".join(f"--attach {target}" for target in targets)
+def put_command(name, document, *targets, yes=False):
+    options = [f"--attach {target}" for target in targets] + (["--yes"] if yes else [])
+    return f"echo '{document}' | busbar guardrail put {name} - " + " ".join(options)
 
 
 def refused(host, command, reason):

@@ -100,7 +100,7 @@ def test_guardrails_networks_and_tenants_warn_and_take_effect(workspace):
     # A mistake in an exception only denies more.
     statement = {"Effect": "Deny", "Action": "events:PutEvents", "NotResource": "arn:aws:events:::event-bus/orders"}
     file.write_text(json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
-    text = said(workspace, node, "guardrail", "put", "g", file, "--attach", "o-shpo")
+    text = said(workspace, node, "guardrail", "put", "g", file, "--attach", "o-shpo", "--yes")
     for words in ("is in force", "no ARN can match", "Did you mean o-shop?"):
         assert words in text, text
 

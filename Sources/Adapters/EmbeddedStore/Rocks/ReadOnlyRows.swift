@@ -9,6 +9,16 @@ package enum ReadOnlyRows {
         try configuration(prefixes: [key], in: directory).first { $0.key == key }
     }
 
+    /// The changes of the configuration in a change of a cell's log, in order. A removal has no entry.
+    package static func configuration(changedBy change: [UInt8]) throws(StoreError) -> [(
+        key: String, entry: ConfigurationEntry?
+    )] {
+        try ChangePacker.expand(change).read { bytes throws(StoreError) in
+            guard case .rows(let rows) = try StoreChange(bytes) else { return [] }
+            return try RowChanges.configuration(in: rows)
+        }
+    }
+
     /// The configuration entries whose keys begin with one of the prefixes, all as of one moment.
     package static func configuration(prefixes: [String], in directory: String) throws(StoreError)
         -> [ConfigurationEntry]

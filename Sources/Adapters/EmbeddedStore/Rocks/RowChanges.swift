@@ -135,6 +135,55 @@ struct RowChanges {
         var reader = RawReader(bytes)
         var value: [UInt8] = []
         while reader.remaining > 0 {
+            let row: Row = try Row(&reader)
+            switch row.operation {
+            case .put: batch.put(row.family, row.first, row.second)
+            case .remove where row.family == .configuration: batch.removeConfiguration(row.first)
+            case .remove: batch.remove(row.family, RowKey(row.first))
+            case .removeRange:
+                batch.removeRange(row.family, from: RowKey(row.first), before: RowKey(row.second), rows: row.count)
+            case .putReferring:
+                value.removeAll(keepingCapacity: true)
+                value.append(contentsOf: row.second)
+                guard let reference = EventReference(&reader), frames.append(reference, to: &value) else {
+                    throw StoreError(.corrupt, "a row in the cell's log refers to an event that no recent entry has")
+                }
+                value.withUnsafeBytes { batch.put(row.family, row.first, $0) }
+            }
+        }
+    }
+
+    /// The changes of the configuration in an entry of the log, in order. A removal has no entry.
+    static func configuration(in bytes: UnsafeRawBufferPointer) throws(StoreError) -> [(
+        key: String, entry: ConfigurationEntry?
+    )] {
+        var reader = RawReader(bytes)
+        var changes: [(key: String, entry: ConfigurationEntry?)] = []
+        while reader.remaining > 0 {
+            let row: Row = try Row(&reader)
+            if row.operation == .putReferring { _ = EventReference(&reader) }
+            guard row.family == .configuration else { continue }
+            let key = String(decoding: row.first, as: UTF8.self)
+            switch row.operation {
+            case .put: changes.append((key, try RocksDatabase.entry(key, row.second)))
+            case .remove: changes.append((key, nil))
+            case .removeRange, .putReferring: throw StoreError(.failed, "the change of the row \(key) cannot be read")
+            }
+        }
+        return changes
+    }
+
+    /// One entry, without its reference.
+    private struct Row {
+        let operation: Operation
+        let family: RowFamily
+        let first: UnsafeRawBufferPointer
+        let second: UnsafeRawBufferPointer
+        /// The rows of a range.
+        let count: UInt64
+
+        @inline(__always)
+        init(_ reader: inout RawReader) throws(StoreError) {
             guard let code = reader.take(UInt8.self), let number = reader.take(UInt8.self),
                 let operation = Operation(rawValue: code), let family = RowFamily(rawValue: Int(number))
             else {
@@ -148,19 +197,11 @@ struct RowChanges {
                 let rows = operation == .removeRange ? reader.take(UInt64.self) : 0,
                 let first = reader.take(count: Int(firstCount)), let second = reader.take(count: Int(secondCount))
             else { throw StoreError(.corrupt, "a change of rows in the cell's log is incomplete") }
-            switch operation {
-            case .put: batch.put(family, first, second)
-            case .remove where family == .configuration: batch.removeConfiguration(first)
-            case .remove: batch.remove(family, RowKey(first))
-            case .removeRange: batch.removeRange(family, from: RowKey(first), before: RowKey(second), rows: rows)
-            case .putReferring:
-                value.removeAll(keepingCapacity: true)
-                value.append(contentsOf: second)
-                guard let reference = EventReference(&reader), frames.append(reference, to: &value) else {
-                    throw StoreError(.corrupt, "a row in the cell's log refers to an event that no recent entry has")
-                }
-                value.withUnsafeBytes { batch.put(family, first, $0) }
-            }
+            self.operation = operation
+            self.family = family
+            self.first = first
+            self.second = second
+            count = rows
         }
     }
 }

@@ -13,7 +13,7 @@ extension GuardrailBook: FactSet {
     }
 
     /// The rows below `leader/` are not encrypted.
-    static let prefix: String = "leader/guardrail/"
+    package static let prefix: String = "leader/guardrail/"
     private static let statementPrefix: String = prefix + "of/"
     package static let kind: FactKind = FactKind(
         path: "/peer/v1/guardrails",
@@ -33,15 +33,26 @@ extension GuardrailBook: FactSet {
 
     package init(in context: FactContext) { self.init() }
 
+    /// The book in the rows of a store.
+    package init(rows: [ConfigurationEntry]) throws {
+        self.init()
+        try insert(rows: rows)
+        index()
+    }
+
     package mutating func load(_ entries: [ConfigurationEntry], in context: FactContext) throws
         -> [String: RegistryStatement.Version]
     {
+        try insert(rows: entries)
+        return image
+    }
+
+    private mutating func insert(rows entries: [ConfigurationEntry]) throws {
         for entry in entries where entry.key.hasPrefix(Self.statementPrefix) {
             do { try insert(RecordCoding.decode(RegistryStatement.self, from: entry.value)) } catch {
                 throw StoreError(.corrupt, "the row \(entry.key) is malformed")
             }
         }
-        return image
     }
 
     package var image: [String: RegistryStatement.Version] { known.mapValues(\.statement.version) }

@@ -64,7 +64,7 @@ package struct GuardrailBook: StatementBook, Sendable {
     /// What the operator has said about accounts of which the registry knows nothing.
     package private(set) var declared: [AccountID: AccountPlace] = [:]
     /// What the registry says. An account on which two cells disagree is unknown.
-    private(set) var places: [AccountID: AccountPlace] = [:]
+    package private(set) var places: [AccountID: AccountPlace] = [:]
     /// Those of the signed statements.
     private(set) var versions: [String: RegistryStatement.Version] = [:]
     package private(set) var digest: String?

@@ -107,9 +107,11 @@ extension GuardrailKeeper {
             guard reachable.contains(cell) else { return lag("it is stopped, or has never been reached") }
             guard let contact, let problem = contact.problem else { return lag("it has not responded yet", .pending) }
             guard problem != FactOutcome.unknownPath else {
-                return book.guardrails.isEmpty ? nil : lag("its release cannot enforce guardrails; upgrade it")
+                return book.guardrails.isEmpty
+                    ? nil : lag("its release cannot enforce guardrails; upgrade it", .refusing)
             }
-            return lag(problem, contact.inFlight > 0 || contact.offered != digest ? .retried : .behind)
+            if contact.inFlight > 0 || contact.offered != digest { return lag(problem, .retried) }
+            return lag(problem, problem == GuardrailBook.kind.disagreement ? .refusing : .behind)
         }
     }
 }

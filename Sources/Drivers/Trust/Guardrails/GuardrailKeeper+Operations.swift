@@ -13,6 +13,8 @@ package struct GuardrailLag: Equatable, Sendable {
         /// Something has failed, but it may confirm any moment.
         case retried
         case behind
+        /// It has responded, and does not take the guardrails.
+        case refusing
         /// It does not have its guardrails from this cell.
         case separate
     }
@@ -47,6 +49,24 @@ extension GuardrailKeeper {
         change(GuardrailBook.Kind.guardrail.key(guardrail.name), to: body, completion: completion)
     }
 
+    /// Changes a guardrail as it is when the turn of this change comes.
+    package func edit(_ edit: GuardrailEdit, completion: @escaping Completion) {
+        let key: String = GuardrailBook.Kind.guardrail.key(edit.name)
+        let former: Guardrail? = book.guardrails[edit.name]
+        let isChanged: Bool
+        do {
+            _ = try requireAuthority()
+            isChanged = try edit.applied(to: former) != former
+        } catch {
+            return completion(.failure(TrustRefusal(of: error)))
+        }
+        change(key, isChanged: isChanged, completion: completion) { book in
+            GuardrailRecord(try edit.applied(to: book.guardrails[edit.name])).body
+        } holds: { book in
+            edit.holds(for: book.guardrails[edit.name])
+        }
+    }
+
     package func remove(_ name: String, completion: @escaping Completion) {
         let key: String = GuardrailBook.Kind.guardrail.key(name)
         guard RegistryStatement.isKey(key), !name.isEmpty else {
@@ -76,19 +96,34 @@ extension GuardrailKeeper {
     }
 
     private func change(_ key: String, to body: String?, completion: @escaping Completion) {
-        let signer: (any AuthorityKey)?
-        do { signer = try requireAuthority() } catch { return completion(.failure(TrustRefusal(of: error))) }
+        do { _ = try requireAuthority() } catch { return completion(.failure(TrustRefusal(of: error))) }
         guard body != nil || book[key] != nil || heard[key] != nil else {
             return completion(.success(GuardrailChange(isChanged: false, lagging: [])))
         }
         let digest: String = RegistryStatement.digest(of: body ?? "")
-        let isChanged: Bool = book[key]?.version.digest != digest
+        change(key, isChanged: book[key]?.version.digest != digest, completion: completion) { _ in
+            body
+        } holds: { book in
+            book[key]?.version.digest == digest
+        }
+    }
+
+    /// `body` gives the new content, and `holds` tells whether a later change has left its effect.
+    private func change(
+        _ key: String,
+        isChanged: Bool,
+        completion: @escaping Completion,
+        body: @escaping @Sendable (GuardrailBook) throws -> String?,
+        holds: @escaping (GuardrailBook) -> Bool
+    ) {
+        let signer: (any AuthorityKey)?
+        do { signer = try requireAuthority() } catch { return completion(.failure(TrustRefusal(of: error))) }
         // A fact is in force before it is stored, so the store is asked first whether it takes such rows.
         store.keep([GuardrailBook.marker]) { [self] error in
             if let error { return completion(.failure(Self.refusal(error, "nothing is changed"))) }
             relay.update { [floor = heard[key], now = clock.wall] book in
                 let former: GuardrailBook = book
-                try book.state(body, about: key, after: floor, signer: signer, now: now)
+                try book.state(body(former), about: key, after: floor, signer: signer, now: now)
                 try book.checkLimits(since: former)
             } completion: { [self] error in
                 if let error {
@@ -98,7 +133,7 @@ extension GuardrailKeeper {
                 }
                 _ = spread(isUrgent: true)
                 awaitSpreading(checks: Self.spreadingChecks) { [self] lagging in
-                    guard book[key]?.version.digest == digest else {
+                    guard holds(book) else {
                         let text: String = "a later change has replaced this one; check the result, and repeat it"
                         return completion(.failure(TrustRefusal(text)))
                     }
@@ -108,11 +143,15 @@ extension GuardrailKeeper {
         }
     }
 
+    /// Throws unless the operator changes the guardrails in this cell.
+    package func requireOwnGuardrails() throws(TrustRefusal) {
+        guard let registrar else { return }
+        throw TrustRefusal("this node has its guardrails from cell \(registrar.cell); run the command there")
+    }
+
     /// The key that signs the operator's changes; nil in a cell that keeps its own guardrails.
     private func requireAuthority() throws -> (any AuthorityKey)? {
-        if let registrar {
-            throw TrustRefusal("this node has its guardrails from cell \(registrar.cell); run the command there")
-        }
+        try requireOwnGuardrails()
         guard role == .issuing else { return nil }
         guard let issuer else { throw TrustRefusal.unavailable("the issuing cell has not loaded its registry") }
         return try issuer.signer(.node).key

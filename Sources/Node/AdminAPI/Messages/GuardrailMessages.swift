@@ -23,9 +23,16 @@ package struct GuardrailInput: AdminBody {
         self.policy = policy
     }
 
-    /// Throws an `AdminRefusal` unless it is valid as a new guardrail.
-    package func guardrail() throws -> Guardrail {
-        let targets: [Guardrail.Attachment] = try attachments.map { text in
+    package init(_ guardrail: Guardrail) {
+        self.init(
+            name: guardrail.name,
+            attachments: guardrail.attachments.map(\.description),
+            policy: guardrail.document
+        )
+    }
+
+    static func attachments(_ texts: [String]) throws -> [Guardrail.Attachment] {
+        try texts.map { text in
             guard let target = Guardrail.Attachment(text) else {
                 throw AdminRefusal(
                     "'\(text.prefix(64))' is no organization like o-acme, no path like o-acme/r-1/ou-2, and no account"
@@ -33,30 +40,39 @@ package struct GuardrailInput: AdminBody {
             }
             return target
         }
-        let guardrail: Guardrail = Guardrail(name: name, attachments: targets, document: policy)
+    }
+
+    /// Throws an `AdminRefusal` unless it is valid as a new guardrail.
+    package func guardrail() throws -> Guardrail {
+        let guardrail = Guardrail(name: name, attachments: try Self.attachments(attachments), document: policy)
         if let fault = guardrail.fault { throw AdminRefusal(fault) }
         return guardrail
     }
 }
 
 extension GuardrailInput {
-    /// The same, and it also refuses a Deny that can never match, unless the guardrail is stored like this already.
+    /// The same, and it also refuses a Deny that can never match.
     func guardrail(checkedBy router: EventRouter) throws -> Guardrail {
-        let decider: PolicyDecider = router.decider
         let given: Guardrail = try guardrail()
-        guard !decider.guardrails.guardrails.contains(given), let fault = given.deadDeny(in: router)
-        else {
-            return given
-        }
-        let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: decider.vocabulary)
-        let warnings: [String] = advisor.all(on: policy).map(\.description)
-        // Commands escape the line breaks of a refusal.
-        let details: String = warnings.isEmpty ? "" : " (\(warnings.joined(separator: "; ")))"
-        throw AdminRefusal("nothing is changed, because \(fault)\(details)")
+        try given.refuseDeadDeny(in: router)
+        return given
     }
 }
 
 extension Guardrail {
+    /// Throws for a Deny that can never match, unless the guardrail is stored with this policy already.
+    func refuseDeadDeny(in router: EventRouter) throws {
+        let decider: PolicyDecider = router.decider
+        guard decider.guardrails[name]?.document.utf8.elementsEqual(document.utf8) != true,
+            let fault = deadDeny(in: router)
+        else { return }
+        let advisor: PolicyTreeAdvice = PolicyTreeAdvice(attachment: .guardrail, vocabulary: decider.vocabulary)
+        let warnings: [String] = advisor.all(on: document).map(\.description)
+        // Commands escape the line breaks of a refusal.
+        let details: String = warnings.isEmpty ? "" : " (\(warnings.joined(separator: "; ")))"
+        throw AdminRefusal("nothing is changed, because \(fault)\(details)")
+    }
+
     /// Why a Deny can never match, given the actions of a node, its regions and those of AWS; nil if all can.
     func deadDeny(in router: EventRouter) -> String? {
         deadDeny(
@@ -109,6 +125,8 @@ package struct GuardrailLagView: Codable, Equatable, Sendable {
     /// `cell` or `edge`.
     package var role: String
     package var problem: String
+    /// True if it has responded and does not take the guardrails, so that it will not follow by itself.
+    package var refuses: Bool?
 }
 
 /// The response to a change of the guardrails.

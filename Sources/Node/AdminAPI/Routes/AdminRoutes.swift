@@ -159,6 +159,15 @@ package struct AdminRoutes: Sendable {
         .init("GET /guardrails", .viewer, audit: .never, summary: "List the guardrails, and who lags behind them")
     package let putGuardrail: Route<GuardrailInput, GuardrailChangeView> =
         .init("POST /guardrails/put", .operator, audit: .change, summary: "Create or replace a guardrail")
+    package let editGuardrail: Route<GuardrailEditInput, GuardrailChangeView> =
+        .init(
+            "POST /guardrails/edit",
+            .operator,
+            audit: .change,
+            summary: "Change the policy or some attachments of a guardrail"
+        )
+    package let previewGuardrail: Route<GuardrailEditInput, GuardrailPreview> =
+        .init("POST /guardrails/preview", .viewer, audit: .never, summary: "Check an edit of a guardrail")
     package let guardrailDryRun: Route<GuardrailInput, GuardrailDryRunView> =
         .init(
             "POST /guardrails/dry-run",
