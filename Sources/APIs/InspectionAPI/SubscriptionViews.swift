@@ -110,7 +110,7 @@ struct SubscriptionViews {
             add(SubscriptionWay(rule: binding.rule, inbox: BusAddress(arn: binding.bus)))
         }
         let buses: [String] = router.catalog.state.busNames(of: account, region: region)
-        for bus in buses where bus.hasBytePrefix(SubscriptionWay.inboxPrefix) {
+        for bus in buses where bus.hasBytePrefix(SubscriptionInbox.prefix) {
             let inbox: BusAddress = BusAddress(region: region, account: account, name: bus)
             add(SubscriptionWay(inbox: inbox, description: router.catalog.state.bus(inbox)?.description))
         }
@@ -163,9 +163,6 @@ struct SubscriptionViews {
 
 /// What an account itself knows of one of its subscriptions.
 struct SubscriptionWay {
-    /// Begins the name of the bus that `busbar subscription create` makes, whose description names the rule.
-    static let inboxPrefix: String = "subscription-"
-
     /// Of the rule on the owner's bus, or of the subscriber.
     let arn: String
     let name: String
@@ -194,8 +191,9 @@ struct SubscriptionWay {
         bus = (place.bus.arn, place.bus.account, place.bus.region)
     }
 
+    /// The description of an inbox names the rule.
     init?(inbox: BusAddress, description: String?) {
-        guard inbox.name.hasBytePrefix(Self.inboxPrefix),
+        guard inbox.name.hasBytePrefix(SubscriptionInbox.prefix),
             let rule = description?.split(separator: " ").first(where: { $0.hasPrefix("arn:") })
         else { return nil }
         self.init(rule: String(rule), inbox: inbox)

@@ -21,6 +21,12 @@ package struct EventLimit: Sendable, Hashable {
             (self.names, programs, self.isNegated) = (names, names.map { GlobProgram($0) }, isNegated)
         }
 
+        /// The fields that these values of `StringLike` hide. A value with a policy variable lists nothing.
+        package init(like values: [String]) {
+            let names: [[GlobToken]] = values.compactMap { TextTemplate($0.utf8, wildcards: true, variables: true).tokens }
+            self.init(names, isNegated: false)
+        }
+
         package var count: Int { names.count }
 
         package func lists(_ path: [UInt8]) -> Bool { programs.contains { $0.matches(path.span) } }

@@ -33,6 +33,8 @@ package struct OpenQueue {
     package enum MessageKind {
         /// The payload of a rule or a schedule. It obeys `ContentBasedDeduplication`.
         case event
+        /// An event of a subscription to a classic bus, of which only retries are dropped.
+        case subscribedEvent
         /// A dead letter, of which only retries are dropped.
         case letter
         /// A record of a pipe. Its deduplication id, which may be any text, counts among all pipes of the account.
@@ -113,14 +115,12 @@ package struct OpenQueue {
         delivery.digest = rule.digest(of: id, in: delivery.groupID ?? "")
     }
 
+    /// The content never counts, because a bus can have equal events, and a new subscriber may read them again.
     private func deduplicate(ofSubscriber delivery: inout QueueDelivery) {
-        guard queue.attributes.isFIFO, let options = delivery.options, var id = delivery.deduplicationID else { return }
+        guard queue.attributes.isFIFO, let options = delivery.options, let id = delivery.deduplicationID else { return }
         let rule: DeduplicationRule = DeduplicationRule(of: queue.attributes) { SHA256Lanes.digests(of: [$0])[0] }
-        let isByContent: Bool = !options.hasChosenID && queue.attributes.deduplicatesByContent
-        if isByContent { id = rule.id(ofBody: Array(delivery.payload)) }
-        delivery.deduplicationID = id
         // No id of a sender has a space.
-        let marks: [String] = [options.hasChosenID || isByContent ? "" : options.scope, options.rewind]
+        let marks: [String] = [options.hasChosenID ? "" : options.scope, options.rewind]
         delivery.digest = rule.digest(
             of: ([id] + marks.filter { !$0.isEmpty }).joined(separator: " "),
             in: delivery.groupID ?? ""

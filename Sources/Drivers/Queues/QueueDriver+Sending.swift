@@ -85,7 +85,7 @@ public struct QueueDelivery: Sendable {
     package final class Options: Sendable {
         let attributes: [MessageAttribute]
         let delay: Duration?
-        /// Whether the subscriber has chosen the deduplication id, so that it counts among all senders and replaces the content.
+        /// Whether the subscriber has chosen the deduplication id, so that it counts among all senders.
         package let hasChosenID: Bool
         /// Keeps the id of an event apart from that of other subscribers.
         package let scope: String

@@ -1,5 +1,6 @@
 import EventModel
 import RetainedModel
+import Router
 import StackCalls
 import StackClient
 import StackResources
@@ -56,7 +57,7 @@ struct ResourceSearch {
 
 extension ResourceSearch {
     /// The start of the name of the bus that receives a subscription to a classic bus.
-    static let inboxPrefix: String = "subscription-"
+    static let inboxPrefix: String = SubscriptionInbox.prefix
 
     init(_ caller: any AWSCaller) {
         self.init { kind in

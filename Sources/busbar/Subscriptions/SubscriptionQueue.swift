@@ -19,7 +19,7 @@ struct SubscriptionQueue {
     func createIfMissing() throws(CallFailure) {
         guard try attributes() == nil else { return }
         var input: JSONObject = ["QueueName": .string(name)]
-        if isFIFO { input["Attributes"] = .object(["FifoQueue": "true", "ContentBasedDeduplication": "true"]) }
+        if isFIFO { input["Attributes"] = .object(["FifoQueue": "true"]) }
         try calls.change(.sqs, "CreateQueue", input)
     }
 

@@ -96,6 +96,40 @@ struct SubscriberTargetTests {
         #expect(scene.drain("f.fifo").map(\.content.groupID) == ["\(RouterScene.a)", "\(RouterScene.a)"])
     }
 
+    private func queueByContent() -> String {
+        let queue = scene.createQueue("f.fifo")
+        scene.router.queues.update(scene.queueKey("f.fifo"), attributes: [("ContentBasedDeduplication", "true")]) { _ in }
+        scene.shard.run()
+        return queue
+    }
+
+    @Test(arguments: [false, true]) func equalEventsAllReachAQueueThatComparesContents(isTransformed: Bool) {
+        let queue = queueByContent()
+        let more = isTransformed ? settings("1") : "{}"
+        bus.subscribe(queue, "{}", more, isOrdered: true)
+        bus.publish(["1", "2", "1"])
+        bus.rewind()
+        bus.subscribe(queue, "{}", more, name: "later", isOrdered: true)
+        #expect(scene.bodies("f.fifo").joined() == String(repeating: isTransformed ? "111" : "121", count: 3))
+    }
+
+    @Test func aChosenIDCountsAmongAllSubscribers() {
+        let queue = queueByContent()
+        let parameters = #"{"SqsParameters":{"MessageDeduplicationId":"{% $string($events.Data % 2) %}"}}"#
+        for name in ["one", "two"] { bus.subscribe(queue, parameters, name: name, isOrdered: true) }
+        bus.publish(["1", "2", "3"])
+        #expect(scene.bodies("f.fifo") == ["1", "2"])
+    }
+
+    @Test(arguments: ["subscription-orders", "other"]) func onlyTheRuleOfAnInboxIgnoresTheContent(rule: String) {
+        let inbox = scene.bus("subscription-orders")
+        scene.createBus(inbox)
+        let fields: JSONObject = ["InputPath": "$.detail", "SqsParameters": .object(["MessageGroupId": "g"])]
+        scene.putRule(rule, pattern: #"{"source":["shop"]}"#, on: inbox, targets: [(queueByContent(), fields)])
+        for _ in 0..<2 { scene.put("shop", bus: inbox.name) }
+        #expect(scene.bodies("f.fifo").count == (rule == "other" ? 1 : 2))
+    }
+
     private func transformer(_ expression: String) -> JSONObject {
         ["Type": "JSONATA", "JsonataConfiguration": .object(["Expression": .string("{% \(expression) %}")])]
     }

@@ -18,6 +18,7 @@ final class QueueTarget: TargetKind {
     private let host: any TargetHost
     private let entrance: QueueEntrance
     private let form: QueueMessageForm
+    private let kind: OpenQueue.MessageKind
     let key: QueueKey?
     private var arn: String { target.revision.target.arn }
 
@@ -26,6 +27,8 @@ final class QueueTarget: TargetKind {
         self.host = host
         entrance = QueueEntrance(queues: queues, keys: host.keys)
         form = QueueMessageForm(target)
+        let isSubscribed: Bool = SubscriptionInbox.isRule(target.rule, of: target.revision.bus)
+        kind = target.isPiped ? .record(of: target.account) : isSubscribed ? .subscribedEvent : .event
         key = ARN(target.revision.target.arn).flatMap { QueueKey($0) }
     }
 
@@ -64,8 +67,6 @@ final class QueueTarget: TargetKind {
     private func open() -> Result<OpenQueue, QueueRefusal<DeliveryFailure>> {
         entrance.open(key, for: TargetWriter(target: target, isDeadLetter: false, authorizer: host.authorizer))
     }
-
-    private var kind: OpenQueue.MessageKind { target.isPiped ? .record(of: target.account) : .event }
 
     /// Renders the payloads and puts them into the queue with one write.
     func attempt(_ attempts: [DeliveryAttempt], report: @escaping ([DeliveryResult]) -> Void) {

@@ -37,7 +37,7 @@ export const createQueue = (proposed, done) =>
       "A name that ends with .fifo makes a FIFO queue.",
     ),
     request({ name }) {
-      const Attributes = name.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
+      const Attributes = name.endsWith(".fifo") ? { FifoQueue: "true" } : undefined;
       return queueCall("CreateQueue", { QueueName: name, Attributes });
     },
     done: done ?? ((_, { name }) => location.assign(href(["queues", name]))),

@@ -44,7 +44,7 @@ export async function checkReceiver({ function: FunctionName, connection }) {
  */
 export async function ensureQueue(changes, QueueName, region) {
   const present = await queueAttributes(QueueName, region);
-  const Attributes = QueueName.endsWith(".fifo") ? { FifoQueue: "true", ContentBasedDeduplication: "true" } : undefined;
+  const Attributes = QueueName.endsWith(".fifo") ? { FifoQueue: "true" } : undefined;
   if (!present) await changes.make("sqs", "CreateQueue", { QueueName, Attributes }, region);
   return present;
 }
