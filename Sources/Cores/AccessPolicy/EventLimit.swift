@@ -23,7 +23,9 @@ package struct EventLimit: Sendable, Hashable {
 
         /// The fields that these values of `StringLike` hide. A value with a policy variable lists nothing.
         package init(like values: [String]) {
-            let names: [[GlobToken]] = values.compactMap { TextTemplate($0.utf8, wildcards: true, variables: true).tokens }
+            let names: [[GlobToken]] = values.compactMap {
+                TextTemplate($0.utf8, wildcards: true, variables: true).tokens
+            }
             self.init(names, isNegated: false)
         }
 

@@ -250,6 +250,9 @@ static const busbar_console_file files[] = {
     BEGIN("subscriptions/dialog.js")
 #embed "web/subscriptions/dialog.js"
     END
+    BEGIN("subscriptions/fields.js")
+#embed "web/subscriptions/fields.js"
+    END
     BEGIN("subscriptions/grants.js")
 #embed "web/subscriptions/grants.js"
     END

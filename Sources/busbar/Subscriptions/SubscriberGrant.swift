@@ -1,160 +1,129 @@
+import AccessReview
 import EventModel
-import RuleCatalog
 import SansIO
 import StackCalls
 
-/// The permission of an account or an organization to subscribe to a bus.
-///
-/// All accounts share one statement, and all organizations another, so that hundreds fit into the policy. The console's
-/// `subscriptions/grants.js` edits the same statements.
+/// Gives and takes the permission of accounts or organizations to subscribe to a bus.
 struct SubscriberGrant {
-    enum Kind {
-        case account, organization
-
-        /// Those whom a statement names.
-        func members(of statement: JSONValue) -> [String] {
-            let path: [String] =
-                self == .account ? ["Principal", "AWS"] : ["Condition", "StringEquals", "aws:PrincipalOrgID"]
-            let list: JSONValue? = path.reduce(statement) { (value: JSONValue?, key: String) in value?.object?[key] }
-            return list?.elements.compactMap(\.string) ?? []
-        }
-
-        func principal(of members: [String]) -> JSONValue {
-            self == .account ? .object(["AWS": .strings(members)]) : "*"
-        }
-    }
-
-    let kind: Kind
-    let id: String
+    let holders: [GrantHolder]
     let bus: any GrantingBus
     let calls: SubscriptionCalls
 
-    private var sid: String { kind == .account ? "BusbarSubscribers" : "BusbarSubscriberOrganizations" }
-    private var subject: String { "\(kind == .account ? "Account" : "Organization") \(id)" }
-
-    private var limits: GrantLimits { GrantLimits(kind: kind, bus: bus.identifier) }
-
-    /// One write has the grant and its limits, so it is never wider than asked.
-    func allow(with changes: [GrantLimit.Part: GrantLimit?]) throws {
-        var included: [String] = []
-        var foreign: [(sid: String?, limit: GrantLimit)] = []
-        let isNew: Bool = try calls.untilCurrent {
-            var policy: EditedPolicy = try bus.readPolicy(calls)
-            let index: Int? = position(in: policy)
-            let present: [String] = index.map { kind.members(of: policy.statements[$0]) } ?? []
-            if let index, !policy.statements[index].isEquivalent(to: statement(for: present)) { throw editedByHand }
-            var isChanged: Bool = !present.contains(id)
-            if isChanged || !changes.isEmpty { try policy.enableVariables() }
-            if isChanged {
-                let extended: JSONValue = statement(for: present + [id])
-                if let index { policy.statements[index] = extended } else { policy.statements.append(extended) }
+    /// One write has all grants and their limits, and every question comes before it. So no grant is ever wider than asked.
+    func allow(with request: LimitRequest, yes: Bool) throws {
+        let sample: FieldSample =
+            (request.hide + request.show).isEmpty ? .noEvents : FieldSample(of: bus.identifier, calls)
+        for warning in request.warnings(with: sample) { calls.warn(warning) }
+        let edit: GrantEdit = try calls.untilCurrent {
+            let edit = try GrantEdit(allowing: holders, with: request, on: bus, in: try bus.readPolicy(calls))
+            let doubts: [String] = request.hide.filter { !isHidden($0, before: edit) }.compactMap {
+                sample.doubt(about: $0, values: $0.hiddenValues)
             }
-            for part in GrantLimit.Part.allCases {
-                guard let limit = changes[part] else { continue }
-                if try limits.set(limit, as: part, of: id, in: &policy) { isChanged = true }
+            if !doubts.isEmpty {
+                try Confirmation.ask(consequences: doubts, question: "Hide it anyway?", yes: yes || calls.isDryRun)
             }
-            included = limits.limits(of: id, in: policy).map(\.summary)
-            foreign = limits.foreignLimits(of: id, in: policy)
-            if isChanged { try write(policy) }
-            return isChanged
+            try Confirmation.review(try edit.change(), yes: yes || calls.isDryRun)
+            guard try write(edit) else {
+                throw AdvisedFailure(
+                    "The policy of \(bus.name) would exceed its size limit, with \(edit.after.text.utf16.count) characters. Nothing was changed.",
+                    "Allow an organization with --organization instead of its accounts, or remove other statements."
+                )
+            }
+            return edit
         }
-        for (sid, limit) in foreign {
-            calls.warn(
-                "\(Self.name(ofStatement: sid)) may limit \(id) to \(limit.summary). "
-                    + "This command leaves it as it is; edit it with \(bus.policyCall) or in the console."
-            )
+        for holder in holders { try concludeAllowing(holder, edit) }
+    }
+
+    /// Stores what it can take away, and then fails if a holder may still subscribe.
+    func disallow() throws {
+        let edit: GrantEdit = try calls.untilCurrent {
+            let policy: EditedPolicy = try bus.readPolicy(calls)
+            for excludes in [true, false] {
+                let edit = try GrantEdit(disallowing: holders, excludes: excludes, on: bus, in: policy)
+                if try write(edit) { return edit }
+            }
+            throw AdvisedFailure("The policy of \(bus.name) exceeds its size limit. Edit it with \(bus.policyCall).")
         }
+        do { try Confirmation.review(try edit.change(), yes: false) } catch let refusal as Confirmation.Refused {
+            throw AdvisedFailure(lines: try refusal.reasons.map { "Not withdrawn: \($0)." } + remedies(edit))
+        }
+        for holder in holders { concludeDisallowing(holder, edit) }
+    }
+
+    private func isHidden(_ field: FieldPath, before edit: GrantEdit) -> Bool {
+        holders.allSatisfy { holder in
+            let hidden: [String] = edit.limits(of: holder, in: edit.before).filter { $0.form == .hide }.flatMap(\.names)
+            return field.hiddenValues.allSatisfy(hidden.has)
+        }
+    }
+
+    /// Returns false if the policy would be too large.
+    private func write(_ edit: GrantEdit) throws(CallFailure) -> Bool {
+        guard !edit.changed.isEmpty else { return true }
+        do { try bus.write(edit.after, calls) } catch {
+            guard error.code == "PolicyLengthExceededException" else { throw error }
+            return false
+        }
+        return true
+    }
+
+    private func concludeAllowing(_ holder: GrantHolder, _ edit: GrantEdit) throws {
+        let remedy: String = "This command leaves it as it is; edit it with \(bus.policyCall) or in the console."
+        let own = GrantLimits(kind: holder.kind, bus: bus.identifier)
+        for (statement, limit) in own.foreignLimits(of: holder.id, in: edit.after) {
+            calls.warn("\(statement.statementName) may limit \(holder.id) to \(limit.summary). \(remedy)")
+        }
+        if let deny = try edit.admission(of: holder, in: edit.after).denying().first {
+            throw AdvisedFailure("\(holder.subject) is in the policy, but \(deny.statementName) stops it.", remedy)
+        }
+        let included: [String] = edit.limits(of: holder, in: edit.after).map(\.summary)
         let scope: String =
             included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
-        calls.conclude(
-            "\(subject) \(isNew ? "can now" : "can already") subscribe\(scope)",
+        var lines: [String] = [
+            "\(holder.subject) \(edit.changed.contains(holder) ? "can now" : "can already") subscribe\(scope)",
             "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
-            result: ["bus": .string(bus.identifier)]
-        )
-    }
-
-    /// Its limits stay, so that neither another statement nor a later `allow` gives it more than it had.
-    func disallow() throws {
-        var others: [JSONValue] = []
-        var kept: [String] = []
-        let wasListed: Bool = try calls.untilCurrent {
-            var policy: EditedPolicy = try bus.readPolicy(calls)
-            others = policy.statements
-            guard let index = position(in: policy), case let present = kind.members(of: others[index]),
-                present.contains(id)
-            else { return false }
-            guard others.remove(at: index).isEquivalent(to: statement(for: present)) else { throw editedByHand }
-            let rest: [String] = present.filter { $0 != id }
-            policy.statements.replaceSubrange(index...index, with: rest.isEmpty ? [] : [statement(for: rest)])
-            kept = limits.limits(of: id, in: policy).map(\.summary)
-            try write(policy)
-            return true
+        ]
+        let excluded: [String] = edit.list(.exclusions).members(in: edit.after)
+        if holder.kind == .organization, !excluded.isEmpty {
+            lines.append("These accounts stay excluded until you allow them: \(excluded.joined(separator: ", ")).")
         }
-        for other in others.compactMap(\.object) where mayAllow(other) {
-            let name: String = Self.name(ofStatement: other["Sid"]?.string)
-            calls.warn("\(name) may still let \(id) subscribe. See `\(bus.policyCommand)`.")
+        let isAccount: Bool = holder.kind == .account
+        if !GrantLimits(kind: isAccount ? .organization : .account, bus: bus.identifier).members(in: edit.after).isEmpty
+        {
+            lines.append("The limits of \(isAccount ? "its organization" : "its single accounts"), if any, hold too.")
         }
-        guard wasListed else {
-            return calls.conclude("\(subject) is not in the statement \(sid). Nothing was changed.")
+        calls.conclude(lines: lines, result: ["bus": .string(bus.identifier)])
+    }
+
+    private func concludeDisallowing(_ holder: GrantHolder, _ edit: GrantEdit) {
+        guard edit.changed.contains(holder) else {
+            return calls.conclude("The policy does not let \(holder) subscribe. Nothing was changed.")
         }
-        calls.conclude(
-            "\(subject) is removed from the policy."
-                + (kept.isEmpty ? "" : " If it is allowed again, it still gets \(kept.joined(separator: ", and "))."),
-            "\(bus.afterWithdrawal): see `busbar subscription subscribers \(bus.name)`."
-        )
-    }
-
-    private static func name(ofStatement sid: String?) -> String {
-        sid.map { "The statement \($0)" } ?? "A statement without a Sid"
-    }
-
-    private var editedByHand: AdvisedFailure {
-        AdvisedFailure(
-            "The statement \(sid) in the policy of \(bus.name) has been edited, so this command does not change it.",
-            "Edit it with \(bus.policyCall) or in the console, or give it another Sid and repeat the command."
-        )
-    }
-
-    private func position(in policy: EditedPolicy) -> Int? {
-        policy.statements.firstIndex { $0.object?["Sid"] == .string(sid) }
-    }
-
-    private func statement(for members: [String]) -> JSONValue {
-        var terms: JSONObject = bus.subscriberTerms
-        if kind == .organization {
-            var condition: JSONObject = terms["Condition"]?.object ?? [:]
-            let equal: JSONObject = condition["StringEquals"]?.object ?? [:]
-            condition["StringEquals"] = .object(equal.adding(["aws:PrincipalOrgID": .strings(members)]))
-            terms["Condition"] = .object(condition)
+        let kept: [String] = edit.limits(of: holder, in: edit.after).map(\.summary)
+        var lines: [String] = [
+            edit.list(.exclusions).members(in: edit.after).contains(holder.id)
+                ? "\(holder.subject) is excluded, whichever organization or statement admits it."
+                : "\(holder.subject) is removed from the policy."
+        ]
+        if !kept.isEmpty { lines[0] += " If it is allowed again, it still gets \(kept.joined(separator: ", and "))." }
+        if holder.kind == .organization, !edit.list(.accounts).members(in: edit.after).isEmpty {
+            lines.append("The accounts that are allowed by their IDs stay so.")
         }
-        let head: JSONObject = ["Sid": .string(sid), "Effect": "Allow", "Principal": kind.principal(of: members)]
-        return .object(head.adding(terms))
+        lines.append("\(bus.afterWithdrawal): see `busbar subscription subscribers \(bus.name)`.")
+        calls.conclude(lines: lines, result: [:])
     }
 
-    /// Errs towards true, because the organization of an account is not known here.
-    private func mayAllow(_ statement: JSONObject) -> Bool {
-        let principals: String = statement["Principal"]?.text ?? "*"
-        let isOtherOrganization: Bool = kind == .organization && statement["Sid"] == .string(sid)
-        return !isOtherOrganization && (principals.contains(id) || principals.contains("*"))
-            && allowsSubscribing(statement)
-    }
-
-    private func allowsSubscribing(_ statement: JSONObject) -> Bool {
-        guard statement["Effect"] == "Allow" else { return false }
-        return (statement["Action"] ?? "*").elements.compactMap(\.string).contains { (action: String) -> Bool in
-            bus.subscribingAction.lowercased().hasBytePrefix(
-                String(action.lowercased().prefix { $0 != "*" && $0 != "?" })
-            )
+    private func remedies(_ edit: GrantEdit) throws -> [String] {
+        var lines: [String] = []
+        for holder in holders {
+            let names: [String] = try edit.admission(of: holder, in: edit.after).admitting().map(\.statementName)
+            guard !names.isEmpty else { continue }
+            let cause: String = holder.kind == .account ? ", and the policy is too large for an exclusion" : ""
+            lines.append("\(holder.subject) may be admitted by \(names.joined(separator: " and "))\(cause).")
         }
-    }
-
-    private func write(_ policy: EditedPolicy) throws {
-        do { try bus.write(policy, calls) } catch {
-            guard error.code == "PolicyLengthExceededException" else { throw error }
-            throw AdvisedFailure(
-                "The policy of \(bus.name) would exceed its size limit, with \(policy.text.utf16.count) characters. Nothing was changed.",
-                "Allow an organization with --organization instead of its accounts, or remove other statements."
-            )
-        }
+        let removed: String = edit.changed.isEmpty || calls.isDryRun ? "" : "What `allow` had granted is removed. "
+        return lines + [
+            "\(removed)See `\(bus.policyCommand)`, and edit the policy with \(bus.policyCall) or in the console."
+        ]
     }
 }

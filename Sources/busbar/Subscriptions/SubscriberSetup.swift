@@ -11,35 +11,49 @@ struct SubscriberSetup {
     /// Which events the subscriber reads.
     struct Source {
         let bus: RetainedBusARN
-        let pattern: String?
         let start: LogPoint?
         let isOrdered: Bool
     }
 
-    let parts: SubscriberParts
-    let source: Source
-    let receiver: SubscriptionReceiver
-    let letters: SubscriptionQueue?
+    private let parts: SubscriberParts
+    private let source: Source
+    private let choices: SubscriptionChoices
+    /// The subscriber, if it exists.
+    private let present: JSONObject?
+    private let local: LocalResources
+    private let receiver: SubscriptionReceiver
+    private let letters: SubscriptionQueue?
 
     private var home: SubscriptionCalls { parts.home }
     private var role: SubscriptionRole { SubscriptionRole(parts: parts) }
     private var queue: SubscriptionQueue? { if case .queue(let queue) = receiver { queue } else { nil } }
     private var type: JSONValue { source.isOrdered || queue?.isFIFO == true ? "FIFO" : "UNORDERED" }
 
-    func run() throws {
+    /// Reads what exists.
+    init(parts: SubscriberParts, source: Source, choices: SubscriptionChoices) throws {
         guard parts.name.isRetainedName else {
             throw ValidationError("On a retained bus, the name must begin with a letter or a digit.")
         }
-        let present: JSONObject? = try parts.find().flatMap {
-            try home.read(.eventsV2, "DescribeSubscriber", ["SubscriberArn": .string($0.arn.description)])
+        self.parts = parts
+        self.source = source
+        self.choices = choices
+        present = try parts.find().flatMap {
+            try parts.home.read(.eventsV2, "DescribeSubscriber", ["SubscriberArn": .string($0.arn.description)])
         }
-        let local: LocalResources = try parts.readLocal(inbox: nil, rule: nil)
-        if let present { try checkChange(of: present, local) }
+        local = try parts.readLocal(inbox: nil, rule: nil)
+        let former: String? = present?["OnFailureConfiguration"]?.object?["Arn"]?.string
+        letters = choices.letters.value(replacing: SubscriptionQueue(arn: former, calls: parts.home))
+        let target: String? = present?["InvokeConfiguration"]?.object?["TargetArn"]?.string
+        receiver = try choices.receiver(replacing: target, besides: letters, of: parts, local)
+    }
+
+    func run() throws {
+        if let present { try checkChange(of: present) }
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
         if local.role == nil { try role.warnIfFirst() }
         let arn: JSONValue?
-        do { arn = try apply(present, local) } catch let failure as CallFailure { throw explained(failure) }
+        do { arn = try apply() } catch let failure as CallFailure { throw explained(failure) }
         if present != nil, source.start != nil {
             home.warn("The subscription exists and keeps its position. `busbar subscription rewind` moves it.")
         }
@@ -74,7 +88,7 @@ struct SubscriberSetup {
     }
 
     /// A subscriber keeps its bus, its target and its type.
-    private func checkChange(of present: JSONObject, _ local: LocalResources) throws(AdvisedFailure) {
+    private func checkChange(of present: JSONObject) throws(AdvisedFailure) {
         let target: String = present["InvokeConfiguration"]?.object?["TargetArn"]?.string ?? ""
         let again: String = "Choose another name, or delete it and create it again with --from. Nothing was changed."
         guard parts.isOwn(present) else {
@@ -90,8 +104,8 @@ struct SubscriberSetup {
             obstacle = "reads another bus, \(present["EventBusArn"]?.string ?? "")"
         } else if receiver.arn(for: parts, local) != target {
             obstacle = "delivers to \(target), and cannot change its receiver"
-        } else if present["Type"] != type {
-            obstacle = "was created \(source.isOrdered ? "without" : "with") --ordered, which cannot change"
+        } else if source.isOrdered, present["Type"] != type {
+            obstacle = "was created without --ordered, which cannot change"
         } else {
             return
         }
@@ -99,14 +113,14 @@ struct SubscriberSetup {
     }
 
     /// Returns the ARN of the subscriber; nil in the dry run of a new one.
-    private func apply(_ present: JSONObject?, _ local: LocalResources) throws -> JSONValue? {
+    private func apply() throws -> JSONValue? {
         let prepared: SubscriptionReceiver.Prepared = try receiver.prepare(for: parts, local)
         try letters?.createIfMissing()
         let grants: [JSONValue] = try prepared.grants + (letters?.grants() ?? [])
         let held: [JSONValue] = try role.put(local.role, adding: grants, usedIf: parts.fromItsSubscriber)
         let arn: JSONValue? =
             if let present { try update(present) } else { try create(target: prepared.target["Arn"] ?? .null) }
-        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try role.putPolicy(grants) }
+        try parts.prune(held, keeping: grants)
         try receiver.deleteLeftovers(of: parts, local)
         return arn
     }
@@ -118,7 +132,8 @@ struct SubscriberSetup {
         ]
         // The receiver gets one event and not an array, as from a classic bus.
         if queue == nil { input["BatchConfiguration"] = .object(["MaxBatchSize": 1]) }
-        if source.pattern != nil { input["FilterConfiguration"] = .object(["Filters": .array(filters(keeping: []))]) }
+        let wanted: [JSONValue] = filters(replacing: [])
+        if !wanted.isEmpty { input["FilterConfiguration"] = .object(["Filters": .array(wanted)]) }
         input["OnFailureConfiguration"] = letters.map { .object(["Arn": .string($0.arn)]) }
         if let start = source.start, start != .latest {
             var point: JSONObject = ["PointType": start == .start ? "HORIZON" : "TIMESTAMP"]
@@ -132,19 +147,24 @@ struct SubscriberSetup {
     private func update(_ present: JSONObject) throws(CallFailure) -> JSONValue? {
         var input: JSONObject = ["SubscriberArn": present["SubscriberArn"] ?? .null]
         let former: [JSONValue] = present["FilterConfiguration"]?.object?["Filters"]?.array ?? []
-        let wanted: [JSONValue] = filters(keeping: former)
+        let wanted: [JSONValue] = filters(replacing: former)
         if !JSONValue.array(wanted).isEquivalent(to: .array(former)) {
             input["FilterConfiguration"] = .object(wanted.isEmpty ? [:] : ["Filters": .array(wanted)])
         }
-        if present["OnFailureConfiguration"]?.object?["Arn"]?.string != letters?.arn {
+        if choices.letters.isNamed, present["OnFailureConfiguration"]?.object?["Arn"]?.string != letters?.arn {
+            let role: String? = present["InvokeConfiguration"]?.object?["RoleArn"]?.string
+            if let letters { parts.warn(ifOtherRole: role, needs: letters.arn) }
             input["OnFailureConfiguration"] = .object(letters.map { ["Arn": .string($0.arn)] } ?? [:])
         }
         if input.members.count > 1 { try home.change(.eventsV2, "UpdateSubscriber", input) }
         return present["SubscriberArn"]
     }
 
-    private func filters(keeping former: [JSONValue]) -> [JSONValue] {
-        let own: JSONValue? = source.pattern.map { .object(["Scope": "DATA", "Pattern": .string($0)]) }
+    private func filters(replacing former: [JSONValue]) -> [JSONValue] {
+        guard choices.pattern.isNamed else { return former }
+        let own: JSONValue? = choices.pattern.value(replacing: nil).map {
+            .object(["Scope": "DATA", "Pattern": .string($0)])
+        }
         return (own.map { [$0] } ?? []) + former.filter { $0.object?["Scope"] != "DATA" }
     }
 }

@@ -32,7 +32,7 @@ extension SubscriptionCommand {
             try NamedBus.validate(bus)
         }
 
-        func grants(_ options: SubscriptionChangeOptions) throws -> [SubscriberGrant] {
+        func grant(_ options: SubscriptionChangeOptions) throws -> SubscriberGrant {
             let calls: SubscriptionCalls = try options.calls(in: ARN(bus)?.region)
             let address: NamedBus = try NamedBus(bus, calls)
             guard address.account == calls.account else {
@@ -45,10 +45,9 @@ extension SubscriptionCommand {
                     "\(calls.account) is your own account. Give that of the subscriber, or check --profile."
                 )
             }
-            let kind: SubscriberGrant.Kind = account.isEmpty ? .organization : .account
-            return (account + organization).map {
-                SubscriberGrant(kind: kind, id: $0, bus: address.granting, calls: calls)
-            }
+            let kind: GrantHolder.Kind = account.isEmpty ? .organization : .account
+            let holders: [GrantHolder] = (account + organization).withoutRepeats.map { GrantHolder(kind: kind, id: $0) }
+            return SubscriberGrant(holders: holders, bus: address.granting, calls: calls)
         }
     }
 
@@ -60,42 +59,46 @@ extension SubscriptionCommand {
                 manage only its own subscriptions, and cannot put events. The other statements of the bus's policy stay as they are.
 
                 On a retained bus, --pattern limits the events, and --hide or --show their fields, also for the subscribers that \
-                exist and for the past. When you repeat the command, the pattern and the fields stay unless you give new ones.
+                exist and for the past. When you repeat the command, what it does not name stays. It asks before a new pattern or \
+                list shares more than the former one, and before it hides a field that no sampled event has.
                 """
         )
 
         @OptionGroup var grantee: Grantee
         @OptionGroup var limits: GrantLimitOptions
+        @Flag(help: "Do not ask.")
+        var yes: Bool = false
         @OptionGroup var options: SubscriptionChangeOptions
 
         func run() throws {
-            let changes: [GrantLimit.Part: GrantLimit?] = try limits.changes()
-            let grants: [SubscriberGrant] = try grantee.grants(options)
-            guard let first = grants.first, !limits.isGiven || first.bus is RetainedBusARN else {
+            let request: LimitRequest = try limits.request()
+            let grant: SubscriberGrant = try grantee.grant(options)
+            guard !limits.isGiven || grant.bus is RetainedBusARN else {
                 throw AdvisedFailure(
-                    "--pattern, --hide and --show need a retained bus. A subscriber of a classic bus can get every event whole.",
+                    "--pattern, --hide, --unhide and --show need a retained bus. A subscriber of a classic bus can get every event whole.",
                     "Nothing was changed. To share a part, send the events to a retained bus with a rule, and allow that bus."
                 )
             }
-            for warning in try limits.warnings() { first.calls.warn(warning) }
-            try limits.compare(withEventsOf: first.bus.identifier, first.calls)
-            for grant in grants { try grant.allow(with: changes) }
+            try grant.allow(with: request, yes: yes)
         }
     }
 
     struct Disallow: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Undo `allow`, which stops the subscriptions that depend on it.",
+            abstract: "Stop the subscriptions of an account or an organization.",
             discussion: """
                 On a retained bus, they wait at their positions. On a classic bus, their rules stay, and matching events \
                 become your dead letters until you delete these rules.
+
+                An account that an organization or another statement may admit is excluded, until you allow it again. For an \
+                organization, the command fails if a statement that you have written may still admit it.
                 """
         )
 
         @OptionGroup var grantee: Grantee
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { for grant in try grantee.grants(options) { try grant.disallow() } }
+        func run() throws { try grantee.grant(options).disallow() }
     }
 
     struct Revoke: ParsableCommand {

@@ -25,7 +25,7 @@ extension SubscriptionCommand {
             discussion: """
                 For a retained bus, this creates the subscriber NAME and the role subscriber-NAME in your account. For a \
                 classic bus, it creates a rule on that bus, and in your account a bus, a rule and a role named \
-                subscription-NAME. Repeat the command to finish, repair or change the subscription. An account's first role \
+                subscription-NAME. Repeat the command to finish, repair or change the subscription: what you do not name stays. An account's first role \
                 ends new placeholder roles.
                 """
         )
@@ -38,7 +38,7 @@ extension SubscriptionCommand {
         var bus: String
         @Option(
             help: ArgumentHelp(
-                "The event pattern, such as '{\"source\": [\"shop\"]}'. Without one, a retained bus sends all events.",
+                "The event pattern, such as '{\"source\": [\"shop\"]}'. Without one, a new subscription to a retained bus gets all events.",
                 valueName: "json"
             )
         )
@@ -68,15 +68,30 @@ extension SubscriptionCommand {
             )
         )
         var deadLetterQueue: String?
+        @Flag(help: "Remove the pattern of a subscription to a retained bus, so that it gets all events.")
+        var noPattern: Bool = false
+        @Flag(help: "Undo --connection, so that a secret signs the requests.")
+        var noConnection: Bool = false
+        @Flag(help: "Undo --dead-letter-queue. The queue stays.")
+        var noDeadLetterQueue: Bool = false
         @OptionGroup var options: SubscriptionChangeOptions
 
         func validate() throws {
             try NamedSubscription.validate(name)
             try NamedBus.validate(bus)
-            guard [queue, webhook, function].count(where: { $0 != nil }) == 1 else {
-                throw ValidationError("Give exactly one of --queue, --webhook and --function.")
+            guard [queue, webhook, function].count(where: { $0 != nil }) <= 1 else {
+                throw ValidationError(SubscriptionChoices.oneReceiver)
             }
-            guard connection == nil || webhook != nil else { throw ValidationError("--connection needs --webhook.") }
+            let pairs: KeyValuePairs<String, Bool> = [
+                "pattern": noPattern && pattern != nil, "connection": noConnection && connection != nil,
+                "dead-letter-queue": noDeadLetterQueue && deadLetterQueue != nil,
+            ]
+            for (option, hasBoth) in pairs where hasBoth {
+                throw ValidationError("Give either --\(option) or --no-\(option).")
+            }
+            guard connection == nil && !noConnection || webhook != nil else {
+                throw ValidationError("--\(noConnection ? "no-" : "")connection needs --webhook.")
+            }
             if let webhook, HTTPClientRequest(method: "POST", url: webhook) == nil {
                 throw ValidationError("--webhook takes a URL, such as https://example.com/orders.")
             }
@@ -90,21 +105,17 @@ extension SubscriptionCommand {
             let home: SubscriptionCalls = try options.calls()
             defer { home.printer.close() }
             let address: NamedBus = try NamedBus(bus, home)
-            let letters: SubscriptionQueue? = try deadLetterQueue.map { try Self.queue($0, home) }
-            let receiver: SubscriptionReceiver = try receiver(in: home)
-            if case .queue(let queue) = receiver, queue.name == letters?.name {
-                throw ValidationError("--queue and --dead-letter-queue must be different queues.")
-            }
+            let choices = SubscriptionChoices(
+                pattern: .init(compact, isRemoved: noPattern),
+                receiver: try receiver(in: home),
+                connection: .init(connection, isRemoved: noConnection),
+                letters: .init(try deadLetterQueue.map { try Self.queue($0, home) }, isRemoved: noDeadLetterQueue)
+            )
             guard case .classic(let classic) = address, from == nil, !ordered else {
                 let parts: SubscriberParts = SubscriberParts(name: name, home: home)
                 let retained: RetainedBusARN = try address.retained(for: from == nil ? "--ordered" : "--from", home)
-                let source: SubscriberSetup.Source = .init(
-                    bus: retained,
-                    pattern: compact,
-                    start: from,
-                    isOrdered: ordered
-                )
-                return try SubscriberSetup(parts: parts, source: source, receiver: receiver, letters: letters).run()
+                let source: SubscriberSetup.Source = .init(bus: retained, start: from, isOrdered: ordered)
+                return try SubscriberSetup(parts: parts, source: source, choices: choices).run()
             }
             let parts: SubscriptionParts = try SubscriptionParts(
                 name,
@@ -112,8 +123,7 @@ extension SubscriptionCommand {
                 home: home,
                 calls: options.calls(in:)
             )
-            guard let compact else { throw ValidationError("A subscription to a classic bus needs --pattern.") }
-            try SubscriptionSetup(parts: parts, pattern: compact, receiver: receiver, letters: letters).run()
+            try SubscriptionSetup(parts: parts, choices: choices).run()
         }
 
         static func compact(_ pattern: String) throws -> String {
@@ -124,10 +134,11 @@ extension SubscriptionCommand {
             return try JSONValue(parsing: pattern).text
         }
 
-        private func receiver(in calls: SubscriptionCalls) throws -> SubscriptionReceiver {
+        private func receiver(in calls: SubscriptionCalls) throws -> SubscriptionReceiver? {
             if let webhook { return .webhook(url: webhook, connection: connection) }
             if let queue { return .queue(try Self.queue(queue, calls)) }
-            let name: Substring = (function ?? "").trimmingPrefix(calls.arn("lambda", "function:"))
+            guard let function else { return nil }
+            let name: Substring = function.trimmingPrefix(calls.arn("lambda", "function:"))
             guard name.wholeMatch(of: /[A-Za-z0-9_\-]{1,64}(?::[A-Za-z0-9_$\-]+)?/) != nil else {
                 throw ValidationError("--function must name a function of account \(calls.account) in \(calls.region).")
             }

@@ -78,6 +78,14 @@ struct SubscriptionQueue {
     }
 }
 
+extension SubscriptionQueue {
+    /// Nil unless it is a queue of the account and the region of the calls.
+    init?(arn text: String?, calls: SubscriptionCalls) {
+        guard let name = text.flatMap({ ARN($0) })?.resource, calls.arn("sqs", name) == text else { return nil }
+        self.init(name: name, calls: calls)
+    }
+}
+
 extension SubscriptionParts {
     /// The condition that only the two rules meet.
     var fromItsRules: JSONObject {
@@ -93,10 +101,6 @@ extension SubscriptionParts {
 
     /// The subscriber's queue that a target has for dead letters.
     func letterQueue(of target: JSONObject?) -> SubscriptionQueue? {
-        guard let text: String = target?["DeadLetterConfig"]?.object?["Arn"]?.string, let arn = ARN(text) else {
-            return nil
-        }
-        let queue: SubscriptionQueue = SubscriptionQueue(name: arn.resource, calls: home)
-        return queue.arn == text ? queue : nil
+        SubscriptionQueue(arn: target?["DeadLetterConfig"]?.object?["Arn"]?.string, calls: home)
     }
 }

@@ -82,7 +82,7 @@ enum SubscriptionReceiver {
         }
         throw AdvisedFailure(
             "Account \(calls.account) has no connection \(name) in \(calls.region).",
-            "Create it with `aws events create-connection`, or leave out --connection to get signed requests."
+            "Create it with `aws events create-connection`, or give --no-connection to get signed requests."
         )
     }
 

@@ -1,3 +1,4 @@
+import ArgumentParser
 import EventModel
 import NodeSettings
 import RuleCatalog
@@ -11,22 +12,30 @@ struct SubscriptionSetup {
     private static let everyEvent: JSONValue = #"{"source":[{"exists":true}]}"#
 
     let parts: SubscriptionParts
-    let pattern: String
-    let receiver: SubscriptionReceiver
-    let letters: SubscriptionQueue?
+    let choices: SubscriptionChoices
+
+    /// What the subscription will have, whether the command names it or not.
+    private struct Wanted {
+        let pattern: String
+        let receiver: SubscriptionReceiver
+        let letters: SubscriptionQueue?
+    }
 
     private var home: SubscriptionCalls { parts.home }
     private var role: SubscriptionRole { SubscriptionRole(parts: parts) }
-    private var letterQueues: [SubscriptionQueue] { parts.letterQueues(named: letters?.name) }
 
     func run() throws {
         let outer: SubscriptionRule.State? = try onOwnersBus { try readOuterRule() }
         let local: LocalResources = try parts.readLocal()
+        let letters: SubscriptionQueue? = choices.letters.value(replacing: parts.letterQueue(of: local.rule?.target))
+        let former: String? = local.rule?.target?["Arn"]?.string
+        let receiver: SubscriptionReceiver = try choices.receiver(replacing: former, besides: letters, of: parts, local)
+        let wanted = Wanted(pattern: try pattern(replacing: outer), receiver: receiver, letters: letters)
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
         if local.role == nil { try role.warnIfFirst() }
         let receiverARN: JSONValue?
-        do { receiverARN = try apply(outer, local) } catch let failure as CallFailure {
+        do { receiverARN = try apply(wanted, outer, local) } catch let failure as CallFailure {
             throw AdvisedFailure(
                 failure.description,
                 "Fix the cause and repeat the command, or remove the subscription with:",
@@ -45,9 +54,29 @@ struct SubscriptionSetup {
         )
     }
 
+    /// The command renews the role binding, so it keeps a pattern only if the subscriber has agreed to it.
+    private func pattern(replacing outer: SubscriptionRule.State?) throws -> String {
+        guard let pattern = choices.pattern.value(replacing: outer?.fields["EventPattern"]?.string) else {
+            throw ValidationError("A subscription to a classic bus needs --pattern.")
+        }
+        guard !choices.pattern.isNamed else { return pattern }
+        let rule: JSONObject = ["rule": .string(parts.outerRule.arn)]
+        let targets: [JSONObject] =
+            try home.readIfAllowed(.inspect, "DescribeSubscription", rule)?.objects("targets") ?? []
+        guard !targets.isEmpty, targets.allSatisfy({ $0["state"] == "active" || $0["state"] == "disabled" }) else {
+            throw ValidationError(
+                "Give --pattern, because the owner of the bus may have changed it. It is now: \(pattern)"
+            )
+        }
+        return pattern
+    }
+
     /// Returns the ARN of the receiver.
-    private func apply(_ outer: SubscriptionRule.State?, _ local: LocalResources) throws -> JSONValue? {
-        let rule: JSONObject = ["EventPattern": .string(pattern), "Description": parts.mark]
+    private func apply(_ wanted: Wanted, _ outer: SubscriptionRule.State?, _ local: LocalResources) throws -> JSONValue?
+    {
+        let receiver: SubscriptionReceiver = wanted.receiver
+        let letterQueues: [SubscriptionQueue] = parts.letterQueues(named: wanted.letters?.name)
+        var rule: JSONObject = ["EventPattern": .string(wanted.pattern), "Description": parts.mark]
         // A rule without a target gets no events. If the owner refuses it, nothing is left behind.
         if outer == nil { try onOwnersBus { try parts.outerRule.put(rule.adding(["OnlyIfNew": true])) } }
         let prepared: SubscriptionReceiver.Prepared = try receiver.prepare(for: parts, local)
@@ -58,16 +87,18 @@ struct SubscriptionSetup {
         let grants: [JSONValue] =
             [EditedPolicy.statement(allowing: ["events:PutEvents"], on: parts.inbox.arn)] + prepared.grants
         let held: [JSONValue] = try role.put(local.role, adding: grants, usedIf: parts.fromItsRules)
-        try putInnerRule(local.rule, to: prepared.target)
+        try putInnerRule(local.rule, to: prepared.target, letters: wanted.letters)
         try onOwnersBus {
-            if let outer, outer.fields["EventPattern"] != .string(pattern) {
-                try parts.outerRule.put(rule.adding(["State": outer.fields["State"] ?? "ENABLED"]))
+            if let outer, outer.fields["EventPattern"] != .string(wanted.pattern) {
+                // PutRule removes what it is not given.
+                for name in ["State", "Description", "RoleArn"] { rule[name] = outer.fields[name] }
+                try parts.outerRule.put(rule)
             }
             // Always, because this also repairs a role binding that is void or missing.
             let inbox: JSONObject = ["Arn": .string(parts.inbox.arn)]
             try parts.outerRule.put(target: target(inbox, replacing: outer?.target, letters: letterQueues.last))
         }
-        if !JSONValue.array(held).isEquivalent(to: .array(grants)) { try role.putPolicy(grants) }
+        try parts.prune(held, keeping: grants)
         try receiver.deleteLeftovers(of: parts, local)
         return prepared.target["Arn"]
     }
@@ -111,7 +142,9 @@ struct SubscriptionSetup {
     }
 
     /// A dead-letter queue has the subscription's statement only while this rule's target names it, so a later run can find it.
-    private func putInnerRule(_ present: SubscriptionRule.State?, to fields: JSONObject) throws {
+    private func putInnerRule(_ present: SubscriptionRule.State?, to fields: JSONObject, letters: SubscriptionQueue?)
+        throws
+    {
         if present == nil {
             try parts.innerRule.put(["EventPattern": Self.everyEvent, "Description": parts.mark, "OnlyIfNew": true])
         }
@@ -122,10 +155,13 @@ struct SubscriptionSetup {
         if !JSONValue.object(wanted).isEquivalent(to: .object(present?.target ?? [:])) {
             try parts.innerRule.put(target: wanted)
         }
-        for queue in letterQueues { try queue.admitLetters(of: parts) }
+        if wanted["Arn"] != present?.target?["Arn"] {
+            parts.warn(ifOtherRole: wanted["RoleArn"]?.string, needs: wanted["Arn"]?.string ?? "")
+        }
+        for queue in parts.letterQueues(named: letters?.name) { try queue.admitLetters(of: parts) }
     }
 
-    /// Keeps what the user has added to a target, such as a retry policy or an input transformer.
+    /// Keeps what the user has added to a target, such as a retry policy, an input transformer or another role of the account.
     private func target(_ fields: JSONObject, replacing present: JSONObject?, letters: SubscriptionQueue?) -> JSONObject
     {
         var target: JSONObject = present ?? ["Id": SubscriptionParts.targetID]
@@ -134,8 +170,12 @@ struct SubscriptionSetup {
             target["HttpParameters"] = nil
             target = target.adding(fields)
         }
-        target["RoleArn"] = .string(parts.roleARN)
-        target["DeadLetterConfig"] = letters.map { .object(["Arn": .string($0.arn)]) }
+        if target["RoleArn"]?.string.flatMap({ ARN($0) })?.account != home.account.description {
+            target["RoleArn"] = .string(parts.roleARN)
+        }
+        if choices.letters.isNamed || present == nil {
+            target["DeadLetterConfig"] = letters.map { .object(["Arn": .string($0.arn)]) }
+        }
         return target
     }
 }

@@ -98,7 +98,8 @@ struct SubscriberTargetTests {
 
     private func queueByContent() -> String {
         let queue = scene.createQueue("f.fifo")
-        scene.router.queues.update(scene.queueKey("f.fifo"), attributes: [("ContentBasedDeduplication", "true")]) { _ in }
+        scene.router.queues.update(scene.queueKey("f.fifo"), attributes: [("ContentBasedDeduplication", "true")]) { _ in
+        }
         scene.shard.run()
         return queue
     }

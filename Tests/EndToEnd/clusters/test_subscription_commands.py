@@ -179,7 +179,7 @@ def test_the_grant_keeps_other_statements_and_opens_only_a_subscribers_own_rules
     ):
         team(f"events:{operation}", error="no resource-based policy allows", **fields)
 
-    assert "BusbarSubscriberOrganizations may still" in command(owner, "disallow", "central", "--account", C)
+    assert "is excluded" in command(owner, "disallow", "central", "--account", C)
     command(owner, "disallow", "central", "--organization", "o-a1b2c3")
     assert [rule["targets"][0]["state"] for rule in owner("ListSubscribers", bus="central")["rules"]] == ["active", "withdrawn"]
     assert json.loads(owner("events:DescribeEventBus", Name="central")["Policy"])["Id"] == "kept"

@@ -280,8 +280,8 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
         assert "all fields except detail.email" in busbar(owner, "subscription", verb, *other)
     busbar(owner, "subscription", "allow", *other, "--everything")
     busbar(owner, *allow, "--show", "detail.order,detail.items[].sku")
-    assert "only the fields detail.order, detail.items.sku" in busbar(owner, *allow)
-    assert [principal for principal, _ in limits()] == [{"AWS": [A]}] * 2
+    assert "except detail.email, and only the fields detail.order, detail.items.sku" in busbar(owner, *allow)
+    assert [principal for principal, _ in limits()] == [{"AWS": [A]}] * 3
 
     for number, region in enumerate(["us", "eu", "eu"]):
         detail = {"order": number, "region": region, "email": "ann@example.com", "items": [{"sku": "a", "cost": 3}]}
@@ -293,7 +293,7 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
     assert f"{bus}\n" in busbar(team, "subscription", "show", "billing")
     assert "Data.detail.order must be 0 or 1, but is 2" in busbar(team, "explain", "--subscription", "billing")
     assert "no event with the number 1" in busbar(team, "explain", "1", "--subscription", "billing")
-    warned = busbar(owner, *allow, "--hide", "detail.Email,detail.items.cost", warnings=True)
+    warned = busbar(owner, *allow, "--hide", "detail.Email,detail.items.cost", status=64)
     assert "has the field detail.Email" in warned and "has the field detail.items" not in warned
 
     busbar(owner, *allow, "--everything")

@@ -4,8 +4,9 @@ import { call } from "../api/client.js";
 import { readHealth } from "../api/health.js";
 import { isRetained } from "../api/retained.js";
 import { changesDialog } from "../subscriptions/dialog.js";
-import { membersOf, setAllowed } from "../subscriptions/grants.js";
-import { fieldLimit, hide, limitsOf, patternLimit, show, textOf } from "../subscriptions/limits.js";
+import { entriesOf } from "../subscriptions/fields.js";
+import { allow, disallow, excludedBy, membersOf } from "../subscriptions/grants.js";
+import { hide, limitsOf, namesOf, only, show } from "../subscriptions/limits.js";
 import { account } from "../ui/accounts.js";
 import { h } from "../ui/dom.js";
 import { count, date, number, relative, sentence } from "../ui/format.js";
@@ -97,45 +98,56 @@ const retainedTexts = {
 
 /** @typedef {import("../subscriptions/limits.js").Limits} Limits */
 
+/** @param {Limits[string]} limit */
+const textOf = (limit) => namesOf(limit).join(", ");
+
 /** @param {Limits} limits */
-function limitFields({ events, fields }) {
+function limitFields(limits) {
   const choices = { all: "All fields", [show]: "Only these fields", [hide]: "All except these fields" };
-  const menu = select("form", choices, fields?.form);
+  const menu = select("form", choices, (limits[show] ?? limits[hide])?.form);
+  const list = { placeholder: "detail.order, detail.items.price", ...required };
   /** @type {(form: string, hint: string) => Content} */
-  const names = (form, hint) => {
-    const text = fields?.form === form ? textOf(fields) : "";
-    return field("Names", input("names", text, { placeholder: "detail.order, detail.items.price", ...required }), hint);
-  };
+  const names = (form, hint) => field("Names", input("names", textOf(limits[form]), list), hint);
   const example = { placeholder: '{"detail": {"region": ["eu"]}}' };
   return [
     field(
       "Event pattern",
-      input("pattern", textOf(events), example),
+      input("pattern", textOf(limits[only]), example),
       "It gets only the events that match. Empty for all.",
     ),
     field("Fields", menu),
     variants(menu, {
-      [show]: names(show, "The choice for outsiders: a field that is renamed or added stays hidden."),
+      [show]: [
+        names(show, "The choice for outsiders: a field that is renamed or added stays hidden."),
+        field("Except", input("hidden", textOf(limits[hide])), "Fields within these that it does not get."),
+      ],
       [hide]: names(hide, "A field that is renamed or added becomes visible."),
     }),
   ];
 }
 
 /**
+ * Only what differs from the form as it was shown, because the grant may have changed since then.
  * @param {import("../ui/forms.js").Values} values
- * @param {string[]} warnings
- * @param {null} [blank] Null if a part that is not filled in is removed.
- * @returns {Limits}
+ * @param {Limits} limits
+ * @returns {import("../subscriptions/limits.js").LimitChange}
  */
-const enteredLimits = ({ pattern, form, names }, warnings, blank) => ({
-  events: pattern?.trim() ? patternLimit(pattern) : blank,
-  fields: names ? fieldLimit(form, names, warnings) : blank,
-});
+function enteredChange({ pattern = "", form, names = "", hidden = "" }, limits) {
+  const [shown, wanted] = (form === show ? [names, hidden] : ["", names]).map(entriesOf);
+  const former = namesOf(limits[hide]);
+  return {
+    pattern: pattern.trim() === textOf(limits[only]) ? undefined : pattern.trim(),
+    shown: shown.join(", ") === textOf(limits[show]) ? undefined : shown,
+    hide: wanted.filter((name) => !former.includes(name)),
+    unhide: former.filter((name) => !wanted.includes(name)),
+  };
+}
 
 /** @param {Limits} limits */
-const limitsCell = ({ events, fields }) => [
+const limitsCell = ({ [only]: events, [show]: shown, [hide]: hidden }) => [
   h("span", "clamp", events ? ["Events that match ", h("code", "", textOf(events))] : "All events"),
-  fields && h("small", "muted clamp", fields.form === hide ? "Without " : "Only ", textOf(fields)),
+  shown && h("small", "muted clamp", "Only ", textOf(shown)),
+  hidden && h("small", "muted clamp", "Without ", textOf(hidden)),
 ];
 
 /**
@@ -145,7 +157,7 @@ const limitsCell = ({ events, fields }) => [
 export function allowedCard({ Name, Arn, Policy }, done) {
   const id = { pattern: "\\d{12}|o-[\\w\\-]{1,64}", title: "12 digits, or an ID such as o-a1b2c3", ...required };
   const [bus, texts] = isRetained(Arn) ? [Arn, retainedTexts] : [Name, classicTexts];
-  const allow = () =>
+  const add = () =>
     changesDialog(`Allow a subscriber of ${Name}`, {
       label: "Allow",
       fields: [
@@ -155,7 +167,7 @@ export function allowedCard({ Name, Arn, Policy }, done) {
           `It can manage only its own ${texts.parts}, and cannot put events. The other statements of the policy stay.`,
         ),
       ],
-      run: (changes, values) => setAllowed(changes, bus, values.id, true, enteredLimits(values, changes.warnings)),
+      run: (changes, values) => allow(changes, bus, values.id, enteredChange(values, {})),
       done,
     });
   /** @param {string} member */
@@ -165,34 +177,50 @@ export function allowedCard({ Name, Arn, Policy }, done) {
     changesDialog(`What ${member} gets`, {
       label: "Save grant",
       fields: [limitFields(limits(member)), muted("This holds at once for its subscribers, also for the past.")],
-      run: (changes, values) => setAllowed(changes, bus, member, true, enteredLimits(values, changes.warnings, null)),
+      run: (changes, values) => allow(changes, bus, member, enteredChange(values, limits(member)), true),
       done,
     });
   /** @param {string} member */
-  const disallow = (member) =>
+  const withdraw = (member) =>
     changesDialog(`Disallow ${member}?`, {
       label: "Disallow",
       style: "danger",
       fields: h("p", "", texts.withdrawal),
-      run: (changes) => setAllowed(changes, bus, member, false),
+      run: (changes) => disallow(changes, bus, member),
       done,
     });
-  const rows = table(statementsOf(Policy).flatMap(membersOf), [
+  const accountId = { pattern: "\\d{12}", title: "12 digits", ...required };
+  const exclude = () =>
+    changesDialog(`Exclude an account from ${Name}`, {
+      label: "Exclude",
+      style: "danger",
+      fields: field("Account ID", input("id", "", accountId), texts.withdrawal),
+      run: (changes, values) => disallow(changes, bus, values.id),
+      done,
+    });
+  const [members, excluded] = [statementsOf(Policy).flatMap(membersOf), statementsOf(Policy).flatMap(excludedBy)];
+  const rows = table(members, [
     { title: "Account or organization", cell: account },
     ...(isRetained(Arn) ? [{ title: "Gets", cell: (/** @type {string} */ one) => limitsCell(limits(one)) }] : []),
     {
       title: "",
       cell: (member) => [
-        button("Disallow", () => disallow(member), "caution"),
+        button("Disallow", () => withdraw(member), "caution"),
         isRetained(Arn) && [" ", button("Edit grant", () => edit(member))],
       ],
     },
   ]);
   return card(
     "May subscribe",
-    rows
-      ? [rows, h("footer", "muted", "They subscribe to ", h("code", "", Arn))]
-      : empty("Nobody is listed", "Statements that were written by hand appear only in the policy."),
-    button("Allow a subscriber", allow),
+    [
+      rows
+        ? [rows, h("footer", "muted", "They subscribe to ", h("code", "", Arn))]
+        : empty("Nobody is listed", "Statements that were written by hand appear only in the policy."),
+      excluded.length > 0 && h("footer", "muted", `Excluded until you allow them: ${excluded.join(", ")}`),
+    ],
+    [
+      members.some((one) => one.startsWith("o-")) && button("Exclude an account", exclude),
+      button("Allow a subscriber", add),
+    ],
   );
 }

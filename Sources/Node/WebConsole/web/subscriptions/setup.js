@@ -123,6 +123,28 @@ export async function putRole(changes, role, present, grants) {
   return held;
 }
 
+const madeActions = [
+  ...["events:PutEvents", "sqs:SendMessage", "lambda:InvokeFunction", "events:InvokeApiDestination"],
+  ["kms:GenerateDataKey", "kms:Decrypt"],
+];
+
+/**
+ * Removes the statements that were made for earlier receivers, and keeps those of the user.
+ * @param {Changes} changes
+ * @param {Role} role
+ * @param {Fields[]} held
+ * @param {Fields[]} grants
+ */
+export async function pruneRole(changes, role, held, grants) {
+  /** @param {Fields} one */
+  const isMade = (one) =>
+    typeof one.Resource === "string" &&
+    !one.Resource.includes("*") &&
+    madeActions.some((action) => isEquivalent(one, allowing(action, one.Resource)));
+  const kept = held.filter((one) => !isMade(one) || grants.some((grant) => isEquivalent(grant, one)));
+  if (kept.length < held.length) await putRolePolicy(changes, role, kept);
+}
+
 /**
  * @param {Changes} changes
  * @param {Parts} parts
@@ -136,12 +158,12 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   /** @param {import("./parts.js").RuleName} rule @param {Fields} target */
   const putTarget = ({ Name: Rule, EventBusName }, target) =>
     changes.make("events", "PutTargets", { Rule, EventBusName, Targets: [target] }, EventBusName.split(":")[3]);
-  // This keeps what the user has added to a target, such as a retry policy or an input transformer.
+  // This keeps what the user has added to a target, such as a retry policy, an input transformer or another role.
   /** @param {import("./parts.js").RuleName} rule @param {Fields} fields @param {Fields} [present] */
   const targetWith = (rule, fields, present = { Id: ownName }) => ({
     ...present,
     ...(present.Arn !== fields.Arn && { SqsParameters: undefined, HttpParameters: undefined, ...fields }),
-    RoleArn: parts.role,
+    RoleArn: present.RoleArn?.split(":")[4] === tenant().account ? present.RoleArn : parts.role,
     DeadLetterConfig: letters ? { Arn: ownArn("sqs", letters, regionOf(rule)) } : undefined,
   });
 
@@ -170,10 +192,13 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   await admitLetters(changes, parts, letters, true);
 
   if (rule && rule.EventPattern !== EventPattern)
-    await onOwnersBus(parts, putRule(outer, { EventPattern, State: rule.State }));
+    await onOwnersBus(
+      parts,
+      putRule(outer, { EventPattern, State: rule.State, Description: rule.Description, RoleArn: rule.RoleArn }),
+    );
   // Always, because this also repairs a role binding that is void or missing.
   await onOwnersBus(parts, putTarget(outer, targetWith(outer, { Arn: parts.inbox }, rule?.target)));
-  if (!isEquivalent(held, grants)) await putRolePolicy(changes, parts, grants);
+  await pruneRole(changes, parts, held, grants);
   if (!receiver.url) await deleteWebhook(changes, parts, local);
   else if (receiver.connection && receiver.connection !== Name) await deleteConnection(changes, parts, local);
 }

@@ -8,7 +8,7 @@ import { deleteConnection, deleteWebhook, ownName, readRole } from "./parts.js";
 import { isEquivalent } from "./policies.js";
 import { checkReceiver, prepareQueue, prepareReceiver } from "./receivers.js";
 import { deleteRole } from "./removal.js";
-import { checkOwnership, putRole, putRolePolicy, warnOfFirstRole } from "./setup.js";
+import { checkOwnership, pruneRole, putRole, warnOfFirstRole } from "./setup.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
 /** @typedef {ReturnType<typeof subscriberParts>} Parts */
@@ -127,7 +127,7 @@ export async function putSubscriber(changes, parts, wanted, SubscriberArn) {
       `The bus does not allow this. If its ARN is right, ask account ${owner} to run: busbar subscription allow ${bus} --account ${tenant().account}`,
     );
   }
-  if (!isEquivalent(held, grants)) await putRolePolicy(changes, parts, grants);
+  await pruneRole(changes, parts, held, grants);
   if (!receiver.url) await deleteWebhook(changes, parts, local);
   else if (receiver.connection && receiver.connection !== parts.Name) await deleteConnection(changes, parts, local);
 }
