@@ -119,7 +119,7 @@ for code, expected in (
 for former in sys.argv[2:]:
     part("a worker of the last release, and a node of it")
     create(functions, "old", zipped({"app.py": APP}))
-    worker = subprocess.Popen([former, *scene.command("old")[1:7]], env=scene.environment(functions.meta.endpoint_url))
+    worker = subprocess.Popen([former, *scene.command("old")[1:]], env=scene.environment(functions.meta.endpoint_url))
     atexit.register(worker.terminate)
     until("the worker polls", lambda: "StateReason" not in functions.get_function_configuration(FunctionName="old"), 60)
     node = cluster.Node("east", "east-1", [A])

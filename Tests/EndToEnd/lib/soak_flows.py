@@ -279,8 +279,8 @@ class Function(Flow):
         door = self.world.entrance(self.origin)
         variables = tools.environment(API, AWS_ACCESS_KEY_ID=self.key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=self.key["SecretAccessKey"])
         with door.place, (WORK / "worker.log").open("a") as log:
-            options = cluster.sandbox_options() if door.program == cluster.BUSBAR else []
-            self.worker = webhook.spawn([door.program, "function", "run", "--name", "note", *options], env=variables, cwd=WORK, stdout=log, stderr=log)
+            command = [door.program, "function", "run", "--name", "note", *cluster.sandbox_options()]
+            self.worker = webhook.spawn(command, env=variables, cwd=WORK, stdout=log, stderr=log)
 
     def target(self):
         return self.arn

@@ -1,9 +1,8 @@
-"""The retained buses of the soak test. The last release has none, so they are added once all machines run the new program."""
+"""The retained buses of the soak test."""
 
 import json
 import time
 
-import cluster
 import session_tools as tools
 from harness import check
 from soak_checks import MARK
@@ -38,7 +37,6 @@ class Retained(Flow):
         super().__init__(world, origin, destination)
 
     def create(self):
-        """A cell takes retained buses and subscribers only some seconds after its last member is upgraded."""
         owner, options = self.client("eventbridgev2"), {"Name": self.name, "ClientToken": self.name}
         key = {"EncryptionConfiguration": {"KmsKeyIdentifier": self.client("kms").create_key()["KeyMetadata"]["Arn"]}} if self.has_key else {}
         self.bus = insist(lambda: owner.create_event_bus(**options, **key))["EventBusArn"]
@@ -60,10 +58,9 @@ class Retained(Flow):
 
 
 def add_flows(world, load):
-    """Does nothing if they exist, or cannot yet. Owners and subscribers fail over and move, and one subscriber is on an edge."""
-    if not any(flow.has_log for flow in load.flows) and all(machine.program == cluster.BUSBAR for machine in world.machines.values()):
-        pairs = [("west", "rover"), ("rover", "east"), ("east", "west")]
-        load.add([*(Retained(world, *pair) for pair in pairs), Retained(world, "nomad", "mill", has_key=True)])
+    """Owners and subscribers fail over and move, and one subscriber is on an edge."""
+    pairs = [("west", "rover"), ("rover", "east"), ("east", "west")]
+    load.add([*(Retained(world, *pair) for pair in pairs), Retained(world, "nomad", "mill", has_key=True)])
 
 
 def pause(load, seconds, rewinds):

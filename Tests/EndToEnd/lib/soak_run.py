@@ -40,7 +40,6 @@ def take_steps(options, operator, done):
         print(f"{time.strftime('%T')} step {len(done)}: {step}")
         soak_actions.perform(operator, step)
         audit.settle(step.member)
-        soak_retained.add_flows(world, load)
     end = time.monotonic() + calm
     while time.monotonic() < end:
         time.sleep(20)

@@ -246,7 +246,7 @@ release.stalls(PODS[1], after=[PODS[1]])
 release.down.clear()
 release.completes([PODS[1], PODS[2], PODS[0]])
 
-part("members that are older than the last release stay, and the updater names the step")
+part("members of 0.4.0, which do not report their quorum, stay, and the updater names the step")
 release = Release("old", f"{FORMER},image.tag=0.4.0")
 release.run(f"{CHART} --set image.tag=next")
 log = WORK / "pods/old.updater/updater.log"

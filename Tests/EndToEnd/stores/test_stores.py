@@ -4,7 +4,7 @@
 import pytest
 from workspace import members
 
-RELEASES = ["0.3.0", "0.5.0"]
+RELEASES = ["0.3.0", "0.5.0", "0.6.0"]
 
 
 @pytest.mark.parametrize("name", ["format-1"])

@@ -112,9 +112,6 @@ invitation = operate(third, invitation)
 refused(world.new_machine("north"), f"busbar join {cell_token}", "token")
 
 upgrade(second)
-part("the last member, which lacks the newest format, hands over by itself")
-world.wait(f"{third.name} has handed over", lambda: world.leader() is not third)
-world.await_health()
 for machine in (third, world.at("east")):
     upgrade(machine)
 part("the upgraded cell has what both leaders did")

@@ -34,8 +34,7 @@ def refusal(west, *flags):
 
 @pytest.mark.former_release
 def test_a_health_record_follows_its_account_to_the_last_release():
-    # The last release deletes letters after 14 days, so it takes none that should stay longer.
-    west, east, session = two_cells(last_release(), {"keptLetters": {"retentionDays": 14}}, {})
+    west, east, session = two_cells(last_release(), {}, {})
     events = session.client("events", endpoint_url=f"http://127.0.0.1:{west.ports['api']}")
     cluster.route(events, A, "default", "r", queue_arn(A, "typo"))
     put(events, *map(entry, range(3)))
