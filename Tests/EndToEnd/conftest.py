@@ -33,6 +33,7 @@ def pytest_configure(config):
         BUSBAR_WORK=f"{folder.name}/work",
         BUSBAR_CERTS=f"{folder.name}/work/certs",
         PYTHONPATH=str(LIBRARIES),
+        XDG_STATE_HOME=f"{folder.name}/state",
         PYTHONFAULTHANDLER="1",
     )
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

@@ -92,6 +92,7 @@ lacking() {
         iproute2) name=ip ;;
         mosquitto-clients) name=mosquitto_pub ;;
         nodejs) name=node ;;
+        passt) name=pasta ;;
     esac
     case $1 in
         libc6-dev) [ -f /usr/include/stdlib.h ] || echo "the development files of the C library" ;;
@@ -364,8 +365,9 @@ prepare_helm() {
 # The AWS command line tool and boto3: those on the PATH, or a virtual environment of our own.
 # Sets BUSBAR_PYTHON and BUSBAR_AWS.
 prepare_aws_tools() {
-    if command -v aws >/dev/null && has_boto3 python3; then
-        BUSBAR_AWS=$(command -v aws)
+    # The wrapper in the terminal of a development node would add that node's endpoint.
+    BUSBAR_AWS=$(type -ap aws | xargs -r -d '\n' grep -L '^# Written by .busbar env' | sed -n 1p) || true
+    if [ -n "$BUSBAR_AWS" ] && has_boto3 python3; then
         BUSBAR_PYTHON=$(command -v python3)
         say "AWS tools: $BUSBAR_AWS and boto3 of $BUSBAR_PYTHON"
     else

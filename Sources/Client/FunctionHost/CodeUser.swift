@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 
 /// The system user who runs the code.
-struct CodeUser: Sendable {
+package struct CodeUser: Sendable {
     let id: uid_t
     let group: gid_t
 
@@ -27,7 +27,7 @@ struct CodeUser: Sendable {
     }
 
     /// Whether only root and the worker's user can change the folders on a path. With `allowsSticky`, others may add entries.
-    static func isProtected(_ path: String, allowsSticky: Bool) -> Bool {
+    package static func isProtected(_ path: String, allowsSticky: Bool) -> Bool {
         everyFolder(on: path) { folder in
             [0, geteuid()].contains(folder.st_uid)
                 && (folder.st_mode & 0o022 == 0 || (allowsSticky && folder.st_mode & S_ISVTX != 0))

@@ -13,10 +13,6 @@ struct DevelopmentTerminal: Sendable {
         "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
     ]
 
-    /// Without the variable, it fails instead of calling AWS.
-    private static let awsFunction: String =
-        #"aws() { command aws --endpoint-url "${AWS_ENDPOINT_URL:?is not set}" "$@"; }"#
-
     private let data: URL
     private let environment: [String: String] = ProcessInfo.processInfo.environment
     private let program: URL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
@@ -54,8 +50,7 @@ struct DevelopmentTerminal: Sendable {
         if let tools = nearProgram(".build-tools/python/bin"), !searchPath.contains(tools) {
             lines.append("export PATH=\"$PATH\":\(ShellWord.quoted(tools))")
         }
-        // An alias would hide the function, and zsh would expand it in a definition that is not parsed by its own `eval`.
-        return lines + ["unalias aws 2>/dev/null || true", "eval \(ShellWord.quoted(Self.awsFunction))"]
+        return lines
     }
 
     /// The examples of the source or the package. A program that was installed alone has them only in a source directory.

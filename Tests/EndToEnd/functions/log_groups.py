@@ -40,7 +40,7 @@ def messages(group, **fields):
 if sys.argv[1:]:
     part("the recipes")
     page = (tools.ROOT / "docs/guides/explain.md").read_text()
-    terminal = 'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }\n'
+    terminal = f'eval "$({cluster.BUSBAR} env --endpoint "$AWS_ENDPOINT_URL")"\n'
     recipes = "".join(block.split("```")[0] for block in page.split("```sh\n")[1:])
     subprocess.run(["bash", "-ec", terminal + recipes], env=variables, check=True, stdout=subprocess.DEVNULL)
     equal([json.loads(text)["detail"] for text in messages("/aws/events/orders")], [{"id": 7}])

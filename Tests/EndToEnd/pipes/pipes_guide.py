@@ -24,7 +24,7 @@ pipes.create_pipe(**early, Source=queue_arn(A, "a"), Target=queue_arn(A, "b"), D
 part("the recipe")
 (tools.WORK / "config").write_text(f"[profile a]\naws_access_key_id = AKIATEST{A}\naws_secret_access_key = a-secret-of-forty-characters-{A}\n")
 # As in the quickstart's terminal: some versions of the command ignore the variable and call AWS.
-terminal = 'aws() { command aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"; }\n'
+terminal = f'eval "$({cluster.BUSBAR} env --endpoint "$AWS_ENDPOINT_URL")"\n'
 printed = tools.run(["bash", "-ec", terminal + tools.recipe("pipes.md", "sh", "Create a pipe")], tools.environment(f"http://127.0.0.1:{node.ports['api']}"))
 check("Order 7 costs 250" in printed, printed)
 pipes.update_pipe(**early)
