@@ -57,7 +57,7 @@ install_web_linters() {
 }
 
 install_function_tools() {
-    install_packages bubblewrap
+    install_packages bubblewrap passt
     command -v node >/dev/null || install_packages nodejs
 }
 

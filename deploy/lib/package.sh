@@ -164,7 +164,7 @@ Architecture: $2
 Maintainer: The Busbar developers <busbar@busbar.invalid>
 Installed-Size: $(installed_kilobytes "$tree")
 Depends: $depends, ca-certificates, passwd, tzdata
-Recommends: bubblewrap, curl, openssl
+Recommends: bubblewrap, curl, openssl, passt
 Suggests: awscli
 Section: net
 Priority: optional

@@ -1,6 +1,7 @@
 import ClientCredentials
 import ClientSettings
 import Foundation
+import Glibc
 import NIOCore
 import NIOPosix
 import Transport
@@ -12,19 +13,28 @@ package final class FunctionCrew: Sendable {
     private let workers: NIOLoopBound<[FunctionWorker]>
     private let node: NIOLoopBound<FunctionNode>
     private let ended: EventLoopFuture<[String?]>
+    private let pasta: Pasta?
 
     private init(
         _ group: MultiThreadedEventLoopGroup,
         _ servers: [HTTPServer],
         _ workers: NIOLoopBound<[FunctionWorker]>,
         _ node: NIOLoopBound<FunctionNode>,
-        _ ended: EventLoopFuture<[String?]>
+        _ ended: EventLoopFuture<[String?]>,
+        _ pasta: Pasta?
     ) {
         self.group = group
         self.servers = servers
         self.workers = workers
         self.node = node
         self.ended = ended
+        self.pasta = pasta
+        pasta?.end.whenSuccess { reason in
+            // A service manager signals pasta together with the worker, which is no failure.
+            workers.eventLoop.scheduleTask(in: .milliseconds(500)) {
+                for worker in workers.value { worker.stop(because: "deployed code has lost its network: \(reason)") }
+            }
+        }
     }
 
     /// Opens a Runtime API for each worker, and starts the programs. `group` must have one thread.
@@ -36,6 +46,9 @@ package final class FunctionCrew: Sendable {
         group: MultiThreadedEventLoopGroup
     ) async throws -> FunctionCrew {
         let eventLoop = group.next()
+        let network: NetworkNamespace? = job.workspace?.sandbox?.network
+        var pasta: Pasta?
+        if let network { pasta = try await CodeNetwork.connect(network, of: job, to: settings.endpoint, on: eventLoop) }
         let promises = (0..<concurrency).map { _ in eventLoop.makePromise(of: String?.self) }
         // No other process has the same name, so that the node never takes two workers for one.
         let name = "\(Program.hostName.prefix(64))-\(getpid())-\(UInt32.random(in: 0...UInt32.max))"
@@ -49,9 +62,16 @@ package final class FunctionCrew: Sendable {
             )
             let workspace = job.command.isEmpty ? job.workspace : nil
             let launcher = workspace.map { Launcher(job, node: node, workspace: $0, eventLoop: eventLoop) }
+            let peers = try RuntimePeer.Finder(in: network)
             let workers = promises.enumerated().map { index, promise in
-                FunctionWorker(job, node: node, launcher: launcher, name: "\(name)/\(index)", eventLoop: eventLoop) {
-                    reason in
+                FunctionWorker(
+                    job,
+                    node: node,
+                    launcher: launcher,
+                    peers: peers,
+                    name: "\(name)/\(index)",
+                    eventLoop: eventLoop
+                ) { reason in
                     promise.succeed(reason)
                 }
             }
@@ -63,6 +83,7 @@ package final class FunctionCrew: Sendable {
                 group: group,
                 host: "127.0.0.1",
                 port: 0,
+                socket: try network?.socket(at: SocketAddress(ipAddress: "127.0.0.1", port: 0), type: SOCK_STREAM),
                 tls: nil,
                 configuration: limits
             ) { _ in workers.value[index] }
@@ -73,7 +94,7 @@ package final class FunctionCrew: Sendable {
             for (worker, port) in zip(workers.value, ports) { worker.start(port: port) }
         }
         let ended = EventLoopFuture.whenAllSucceed(promises.map(\.futureResult), on: eventLoop)
-        let crew = FunctionCrew(group, servers, workers, node, ended)
+        let crew = FunctionCrew(group, servers, workers, node, ended, pasta)
         for promise in promises {
             // What makes one worker give up concerns all.
             promise.futureResult.whenSuccess { reason in
@@ -111,6 +132,7 @@ package final class FunctionCrew: Sendable {
     package func end() async -> String? {
         let reasons = (try? await ended.get()) ?? []
         for server in servers { await server.shutdown(within: .milliseconds(100)) }
+        await pasta?.stop()
         try? await node.eventLoop.flatSubmit { [node] in node.value.close() }.get()
         try? await group.shutdownGracefully()
         return reasons.compactMap { $0 }.first

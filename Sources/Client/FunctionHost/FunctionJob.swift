@@ -11,7 +11,11 @@ package struct FunctionJob: Sendable {
     package var handler: String?
     /// Set for deployed code, and for a command that is isolated.
     package var workspace: Workspace?
-    /// Whether deployed code may run on a machine where it can use a node's admin API.
+    /// The services on the host's loopback that deployed code may use in its sandbox.
+    package var allowedPorts: [LoopbackService] = []
+    /// The system users whose processes may all use the Runtime API of a command.
+    package var allowedUsers: [UInt32] = []
+    /// Whether deployed code may run without a sandbox on a machine where it can use a node's admin API.
     package var allowsOpenAdmin: Bool = false
     /// Tells something to the person who runs the command.
     var say: @Sendable (String) -> Void
@@ -35,9 +39,12 @@ package struct FunctionJob: Sendable {
     }
 
     /// Why deployed code must not run here, if the node says that its admin API is open to the processes of `machine`.
+    /// Such an API is on loopback, which a sandbox does not reach.
     func refusal(ofOpenAdminOn machine: String?) -> String? {
-        guard !allowsOpenAdmin, machine?.lowercased() == Program.hostName.lowercased() else { return nil }
+        guard !allowsOpenAdmin, workspace?.sandbox == nil, machine?.lowercased() == Program.hostName.lowercased() else {
+            return nil
+        }
         return "the node on this machine has no admin.users, so the code could read the events of all accounts. "
-            + "Add a user and reload the node, run the worker on another machine, or pass --allow-open-admin"
+            + "Add a user and reload the node, run the worker with a sandbox or on another machine, or pass --allow-open-admin"
     }
 }

@@ -28,6 +28,7 @@ final class FunctionWorker: HTTPRequestHandler {
     private let node: FunctionNode
     /// Nil for a worker with a command.
     private let launcher: Launcher?
+    private let peers: RuntimePeer.Finder
     /// What the program of deployed code was started with.
     private var current: Launch?
     /// Whether the program was killed to make room for another.
@@ -88,6 +89,7 @@ final class FunctionWorker: HTTPRequestHandler {
         _ job: FunctionJob,
         node: FunctionNode,
         launcher: Launcher?,
+        peers: RuntimePeer.Finder,
         name: String,
         eventLoop: any EventLoop,
         onEnd: @escaping (String?) -> Void
@@ -96,6 +98,7 @@ final class FunctionWorker: HTTPRequestHandler {
         initTimeout = job.initTimeout
         self.node = node
         self.launcher = launcher
+        self.peers = peers
         self.name = name
         self.eventLoop = eventLoop
         self.onEnd = onEnd
@@ -212,6 +215,13 @@ extension FunctionWorker {
 
     private static func pause(after count: Int) -> Duration {
         min(longestPause, .milliseconds(250 << Int64(min(count, 10))))
+    }
+
+    /// Stops because of a failure, unless the worker is stopping anyway.
+    func stop(because failure: String) {
+        guard !isStopping else { return }
+        reason = failure
+        stop(atOnce: false)
     }
 
     /// Takes no further event, lets the program finish the one that it runs, and ends it.
@@ -479,9 +489,12 @@ extension FunctionWorker {
     private func admits(_ connection: any HTTPConnection) -> Bool {
         guard let program else { return false }
         if connection.claim === program { return true }
-        guard let peer = RuntimePeer(connection) else { return false }
-        guard program.admits(peer) else {
-            if !hasReportedStranger { job.say("the Runtime API refused a foreign process of user \(peer.user)") }
+        guard let peer = peers.peer(of: connection) else { return false }
+        guard job.allowedUsers.contains(peer.user) || program.admits(peer) else {
+            let advice: String = job.workspace == nil ? ". If it is the program's container, pass --allow-user" : ""
+            if !hasReportedStranger {
+                job.say("the Runtime API refused a foreign process of user \(peer.user)\(advice)")
+            }
             hasReportedStranger = true
             return false
         }

@@ -23,6 +23,17 @@ enum ProcessTree {
         return members
     }
 
+    /// The processes of a group. They include those whose parent has ended, which are nobody's descendants.
+    static func members(ofGroup group: pid_t) -> [pid_t] {
+        entries(of: "/proc").compactMap { pid_t($0) }.filter { getpgid($0) == group }
+    }
+
+    /// Whether the kernel hides the open files of a process: one of another user, or one that is not dumpable.
+    static func hidesFiles(_ process: pid_t) -> Bool {
+        var byte: CChar = 0
+        return readlink("/proc/\(process)/cwd", &byte, 1) < 0 && errno == EACCES
+    }
+
     static func user(of process: pid_t) -> uid_t? {
         var status = stat()
         return stat("/proc/\(process)", &status) == 0 ? status.st_uid : nil

@@ -77,6 +77,13 @@ package final class Program: Sendable {
         }
     }
 
+    /// Starts a tool of the worker as a user, without variables.
+    convenience init(_ command: [String], as user: CodeUser, output: [Int32], onEnd: @escaping @Sendable (End) -> Void)
+        throws
+    {
+        self.init(try Self.spawn(command, [:], in: "/", as: user, output: output), workspace: nil, onEnd: onEnd)
+    }
+
     private init(_ identifier: pid_t, workspace: Workspace?, onEnd: @escaping @Sendable (End) -> Void) {
         (self.identifier, self.workspace) = (identifier, workspace)
         let (watch, isSandboxed) = (ProgramWatch(group: identifier), workspace?.sandbox != nil)
@@ -91,12 +98,29 @@ package final class Program: Sendable {
         return path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)"
     }
 
+    /// Two connected sockets, for the output of a tool.
+    static func socketPair(blocks: Bool = true) throws -> (Int32, Int32) {
+        var ends: [Int32] = [-1, -1]
+        let type: UInt32 = SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | (blocks ? 0 : SOCK_NONBLOCK.rawValue)
+        try Workspace.require(socketpair(AF_UNIX, Int32(type), 0, &ends) == 0, "open a pair of sockets")
+        return (ends[0], ends[1])
+    }
+
+    /// The lines that one read returns.
+    static func lines(from file: Int32) -> [String] {
+        var bytes: [UInt8] = .init(repeating: 0, count: 4_096)
+        var count: Int
+        repeat { count = read(file, &bytes, bytes.count) } while count < 0 && errno == EINTR
+        return bytes.prefix(max(count, 0)).split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// Starts a process in a session of its own and without privileges. It inherits `file`.
     static func spawn(
         _ command: [String],
         _ environment: [String: String],
         in folder: String,
         as user: CodeUser,
+        network: NetworkNamespace? = nil,
         file: Int32 = -1,
         output: [Int32]
     ) throws -> pid_t {
@@ -109,6 +133,7 @@ package final class Program: Sendable {
             folder,
             user.id,
             user.group,
+            network?.files ?? busbar_namespaces(user: -1, network: -1),
             file,
             output
         )
@@ -192,12 +217,14 @@ package final class Program: Sendable {
 
     /// Whether a client may use this program's Runtime API.
     func admits(_ peer: RuntimePeer) -> Bool {
-        guard let workspace else {
-            // A command may change its user, or have a daemon start a container.
-            return [0, geteuid()].contains(peer.user) || hasMember { ProcessTree.user(of: $0) == peer.user }
+        if let workspace, peer.user != workspace.user.id { return false }
+        let holds: (pid_t) -> Bool = { ProcessTree.process($0, holdsSocket: peer.inode) }
+        guard workspace?.sandbox == nil else { return hasMember(where: holds) }
+        // A command may change its user. Of such a process, the kernel may tell only the user.
+        let mayHold: (pid_t) -> Bool = {
+            ProcessTree.hidesFiles($0) ? ProcessTree.user(of: $0) == peer.user : holds($0)
         }
-        guard peer.user == workspace.user.id else { return false }
-        return workspace.sandbox == nil || hasMember { ProcessTree.process($0, holdsSocket: peer.inode) }
+        return hasMember(where: mayHold) || ProcessTree.members(ofGroup: identifier).contains(where: mayHold)
     }
 
     /// Looks twice, because the first look may miss a process.

@@ -2,8 +2,8 @@ import CProcess
 import Foundation
 import Glibc
 
-/// Starts programs with bubblewrap. Each has its own processes, IPC and temporary folders, and shares the host's network.
-/// Deployed code sees only a ``CodeView`` of the host's files, and a command all others.
+/// Starts programs with bubblewrap. Each has its own processes, IPC and temporary folders. Deployed code sees only a ``CodeView``
+/// of the host's files, and is in a ``NetworkNamespace``. A command has all other files, and the host's network.
 struct Sandbox: Sendable {
     static let codeFolder: String = "/var/task"
     static let runtimeFolder: String = "/var/runtime"
@@ -19,6 +19,8 @@ struct Sandbox: Sendable {
     private let kept: [String]
     /// Nil for a command.
     let view: CodeView?
+    /// Nil for a command.
+    let network: NetworkNamespace?
 
     /// Starts a sandbox once, because containers often forbid namespaces. The error says why there can be none.
     init(for job: FunctionJob, user: CodeUser, view: CodeView?) throws {
@@ -33,9 +35,11 @@ struct Sandbox: Sendable {
         }
         (self.bubblewrap, self.user, self.view) = (bubblewrap, user, view)
         kept = view == nil ? Self.neededPaths(of: job).filter { Self.isHidden($0) && user.reaches($0) } : []
+        network = view == nil ? nil : try NetworkNamespace(bubblewrap: bubblewrap, user: user)
         let options: [String] = (view?.options(hiding: nil) ?? []) + ["--chdir", "/"]
-        let probe = try spawn(["/bin/sh", "-c", ":"], environment: [:], options: options, scratch: nil)
-        guard Program.status(of: probe) == 0 else {
+        guard view == nil || network != nil,
+            Program.status(of: try spawn(["/bin/sh", "-c", ":"], environment: [:], options: options, scratch: nil)) == 0
+        else {
             let restriction: Data? = FileManager.default.contents(atPath: Self.appArmorSetting)
             let isRestricted: Bool = user.id != 0 && restriction?.first == UInt8(ascii: "1")
             throw Program.Failure(
@@ -113,6 +117,7 @@ struct Sandbox: Sendable {
             [:],
             in: "/",
             as: user,
+            network: network,
             file: file,
             output: output
         )

@@ -7,9 +7,8 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
-#include <unistd.h>
 
-static unsigned long ask_netlink(struct inet_diag_sockid id, uid_t *user) {
+static unsigned long ask_netlink(int link, struct inet_diag_sockid id, uid_t *user) {
     struct {
         struct nlmsghdr header;
         struct inet_diag_req_v2 body;
@@ -21,10 +20,8 @@ static unsigned long ask_netlink(struct inet_diag_sockid id, uid_t *user) {
         struct nlmsghdr header;
         struct inet_diag_msg body;
     } response;
-    int link = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     if (link < 0) return 0;
     int has_response = send(link, &request, sizeof request, 0) > 0 && recv(link, &response, sizeof response, MSG_DONTWAIT) == sizeof response;
-    close(link);
     /* If the connection is gone, the kernel describes a listener at the same port. */
     if (!has_response || response.header.nlmsg_type != SOCK_DIAG_BY_FAMILY || response.body.idiag_state == TCP_LISTEN) return 0;
     *user = response.body.idiag_uid;
@@ -32,8 +29,9 @@ static unsigned long ask_netlink(struct inet_diag_sockid id, uid_t *user) {
 }
 
 /* Slower, for services and containers that forbid netlink. `prefix` is what precedes an IPv4 address in the table. */
-static unsigned long read_table(const char *path, const char *prefix, struct inet_diag_sockid id, uid_t *user) {
-    char format[160], line[256];
+static unsigned long read_table(const char *process, const char *name, const char *prefix, struct inet_diag_sockid id, uid_t *user) {
+    char path[64], format[160], line[256];
+    snprintf(path, sizeof path, "%s/net/%s", process, name);
     snprintf(format, sizeof format, "%%*d: %s%08X:%04X %s%08X:%04X %%*x %%*s %%*s %%*s %%u %%*d %%lu", prefix, id.idiag_src[0],
              ntohs(id.idiag_sport), prefix, id.idiag_dst[0], ntohs(id.idiag_dport));
     unsigned long inode = 0;
@@ -44,7 +42,7 @@ static unsigned long read_table(const char *path, const char *prefix, struct ine
     return inode;
 }
 
-unsigned long busbar_find_peer(const char *address, uint16_t port, uint16_t own_port, uid_t *user) {
+unsigned long busbar_find_peer(int link, const char *process, const char *address, uint16_t port, uint16_t own_port, uid_t *user) {
     struct inet_diag_sockid id = {
         .idiag_sport = htons(port),
         .idiag_dport = htons(own_port),
@@ -52,9 +50,9 @@ unsigned long busbar_find_peer(const char *address, uint16_t port, uint16_t own_
         .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE},
     };
     if (inet_pton(AF_INET, address, id.idiag_src) != 1) return 0;
-    unsigned long inode = ask_netlink(id, user);
-    if (inode == 0) inode = read_table("/proc/net/tcp", "", id, user);
+    unsigned long inode = ask_netlink(link, id, user);
+    if (inode == 0) inode = read_table(process, "tcp", "", id, user);
     /* Java and .NET reach IPv4 addresses through IPv6 sockets. */
     const char *mapped = htonl(1) == 1 ? "00000000000000000000FFFF" : "0000000000000000FFFF0000";
-    return inode != 0 ? inode : read_table("/proc/net/tcp6", mapped, id, user);
+    return inode != 0 ? inode : read_table(process, "tcp6", mapped, id, user);
 }

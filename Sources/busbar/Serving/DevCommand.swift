@@ -42,7 +42,9 @@ struct DevCommand: AsyncParsableCommand {
     @Flag(help: "When the node is ready, print its addresses and keys as one line of JSON instead of instructions.")
     var json: Bool = false
 
-    @Option(help: "The IP address to listen on; 0.0.0.0 in a container. Beyond loopback, the admin API needs a token.")
+    @Option(
+        help: "The IP address to listen on; 0.0.0.0 in a container. Beyond 127.0.0.0/8, the admin API needs a token."
+    )
     var host: String = "127.0.0.1"
 
     @Option(help: "A private network that HTTP targets may be in, besides loopback, like 192.168.0.0/16. Repeatable.")

@@ -49,12 +49,28 @@ struct FunctionCommand: AsyncParsableCommand {
             help: ArgumentHelp("A file or folder that deployed code may also change. Repeatable.", valueName: "path")
         )
         var allowWrite: [String] = []
+        @Option(
+            help: ArgumentHelp(
+                "A TCP and UDP port on this host's loopback that deployed code may use, like 5432 or 127.0.0.2:5432. Repeatable.",
+                valueName: "port"
+            ),
+            transform: Self.service
+        )
+        var allowPort: [LoopbackService] = []
+        @Option(
+            help: ArgumentHelp(
+                "A system user whose processes may all take the events of a program behind --, such as a container's. Repeatable.",
+                valueName: "user"
+            ),
+            transform: Self.systemUser
+        )
+        var allowUser: [uid_t] = []
         @Flag(
             help:
-                "Run deployed code without bubblewrap. It can then read the files of its user, such as the worker's key."
+                "Run deployed code without bubblewrap. It then has the host's network, and the files of its user, such as the worker's key."
         )
         var noSandbox: Bool = false
-        @Flag(help: "Run deployed code although the node on this machine has an admin API without users.")
+        @Flag(help: "Accept --no-sandbox although the node on this machine has an admin API without users.")
         var allowOpenAdmin: Bool = false
         @Flag(help: "Give each copy of a program behind -- its own processes and temporary files, with bubblewrap.")
         var isolate: Bool = false
@@ -69,6 +85,20 @@ struct FunctionCommand: AsyncParsableCommand {
         var command: [String] = []
 
         private var seconds: Int { timeout ?? 60 }
+
+        @Sendable private static func service(_ text: String) throws -> LoopbackService {
+            guard let service = LoopbackService(text) else {
+                throw ValidationError("it takes a port from 1 to 65535, alone or behind an address on loopback.")
+            }
+            return service
+        }
+
+        @Sendable private static func systemUser(_ text: String) throws -> uid_t {
+            guard let id: uid_t = getpwnam(text)?.pointee.pw_uid ?? uid_t(text) else {
+                throw ValidationError("there is no such user.")
+            }
+            return id
+        }
 
         func validate() throws {
             let isName = name.utf8.allSatisfy { byte in
@@ -89,12 +119,17 @@ struct FunctionCommand: AsyncParsableCommand {
             guard command.isEmpty || !allowOpenAdmin else {
                 throw ValidationError("--allow-open-admin applies only to deployed code.")
             }
-            let allowsPaths: Bool = !(allowRead + allowWrite).isEmpty
-            guard command.isEmpty || !(allowsPaths || noSandbox) else {
-                throw ValidationError("--allow-read, --allow-write and --no-sandbox apply only to deployed code.")
+            guard allowUser.isEmpty || !(command.isEmpty || isolate) else {
+                throw ValidationError("--allow-user needs a program behind --, and excludes --isolate.")
             }
-            guard !noSandbox || !(allowsPaths || isolate) else {
-                throw ValidationError("--no-sandbox excludes --allow-read, --allow-write and --isolate.")
+            let opensSandbox: Bool = !(allowRead + allowWrite).isEmpty || !allowPort.isEmpty
+            guard command.isEmpty || !(opensSandbox || noSandbox) else {
+                throw ValidationError(
+                    "--allow-port, --allow-read, --allow-write and --no-sandbox apply only to deployed code."
+                )
+            }
+            guard !noSandbox || !(opensSandbox || isolate) else {
+                throw ValidationError("--no-sandbox excludes --allow-read, --allow-write, --allow-port and --isolate.")
             }
             guard !command.isEmpty || (handler == nil && timeout == nil) else {
                 throw ValidationError(
@@ -127,6 +162,8 @@ struct FunctionCommand: AsyncParsableCommand {
                 StandardStreams.say("busbar function \(name): \(line)")
             }
             job.allowsOpenAdmin = allowOpenAdmin
+            job.allowedPorts = allowPort
+            job.allowedUsers = allowUser
             if command.isEmpty || isolate {
                 let allowed: AllowedPaths? = noSandbox ? nil : AllowedPaths(readable: allowRead, writable: allowWrite)
                 job.workspace = try Workspace(for: job, user: user, allowing: allowed, variables: variables)

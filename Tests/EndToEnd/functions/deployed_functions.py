@@ -35,7 +35,8 @@ def run(event=None):
 
 part("a role that does not exist gives no credentials")
 create(functions, "f", zipped({"app.py": EVALUATE}))
-worker = start_worker(functions, "f")
+gate = socket.create_server(("127.0.0.1", 0))
+worker = start_worker(functions, "f", *([] if cluster.sandbox_options() else ["--allow-port", str(gate.getsockname()[1])]))
 equal(run(IDENTITY)["errorType"], "NoCredentialsError")
 
 part("the guide")
@@ -62,7 +63,7 @@ run("os.environ.update(MARK='the same process')")
 equal(run("os.environ['MARK']"), "the same process")
 
 part("an update does not interrupt an event")
-with concurrent.futures.ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as gate:
+with concurrent.futures.ThreadPoolExecutor() as pool, gate:
     running = pool.submit(run, f"__import__('socket').create_connection({gate.getsockname()}).makefile().read()")
     with gate.accept()[0] as held:
         deploy({"app.py": "def handler(event, context): return 'new'"})

@@ -81,7 +81,8 @@ for folder, mode in ((shared, 0o1777), (programs, 0o755)):
 (programs / "python3").symlink_to("/usr/bin/python3")
 (programs / "node").symlink_to(shutil.which("node", path=os.defpath + ":/usr/local/bin") or shutil.which("node"))
 if SANDBOXED:
-    (programs / "bwrap").symlink_to(shutil.which("bwrap"))
+    for tool in ("bwrap", "pasta"):
+        (programs / tool).symlink_to(shutil.which(tool))
 
 cluster._certificates("make-cluster-certs", "west/west-1=*")
 functions = cluster.Node("west", "west-1", [A]).start().client("lambda", A)
@@ -94,8 +95,8 @@ pool, workers = concurrent.futures.ThreadPoolExecutor(), {}
 
 def start(name, *options, code=None, cwd=None, launcher=(), **settings):
     create(functions, name, zipped(code or {"app.py": PYTHON}), **settings)
-    if not SANDBOXED and "--" not in options:
-        options += ("--no-sandbox",)
+    if "--" not in options:
+        options += ("--allow-port", str(GATE)) if SANDBOXED else ("--no-sandbox",)
     with open(WORK / f"{name}.log", "w") as log:
         worker = workers[name] = subprocess.Popen([*launcher, *scene.command(name, *options)], env=variables, stderr=log, cwd=cwd)
     atexit.register(lambda: (worker.terminate(), print(output(name), file=sys.stderr)))
@@ -115,8 +116,13 @@ def runs(marker, file="environ"):
     return subprocess.run(["grep", "-qsaf", "-", *paths], input=marker, text=True, check=False).returncode == 0
 
 
-def attack_runtime_api(victim, attacker):
+def attack_runtime_api(victim, attacker, shares_network=not SANDBOXED):
     api = run(victim, API)
+    if not shares_network:
+        # In the attacker's network, the address may by chance be that of its own Runtime API.
+        if api != run(attacker, API):
+            equal(run(attacker, f"call('{api}', 'GET', 'invocation/next')"), "ConnectionRefusedError")
+        return
     equal(run(attacker, f"[call('{api}', 'GET', 'invocation/next', kind) for kind in {FAMILIES}]"), [403] * len(FAMILIES))
     running = pool.submit(run, victim, f"meet({GATE}, {API} + ' ' + context.aws_request_id) or 'genuine'")
     with gate.accept()[0] as held:
@@ -149,10 +155,12 @@ if not SANDBOXED:
             (programs / "bwrap").symlink_to(shutil.which("false"))
 start("bob", "--user", BOB.pw_name)
 equal(run("alice", "[os.getuid(), os.environ['SECRET'], os.environ['EMPTY']]"), [ALICE.pw_uid, SECRET, ""])
-attackers = ["bob"]
-if SANDBOXED:
-    start("twin", "--user", ALICE.pw_name)
-    attackers.append("twin")
+start("twin", "--user", ALICE.pw_name)
+attackers = ["bob", "twin"] if SANDBOXED else ["bob"]
+if not SANDBOXED:
+    part("the code of another worker cannot use the Runtime API, although it has the same user")
+    attack_runtime_api("alice", "twin")
+else:
     equal(run("alice", "[os.getcwd(), os.environ['LAMBDA_TASK_ROOT'], tempfile.gettempdir()]"), ["/var/task", "/var/task", "/tmp"])
     # Only the interpreter has tried to preload the library, and not bubblewrap.
     equal(output("alice").count("/absent.so"), 1)
@@ -244,6 +252,8 @@ if SANDBOXED:
     start("command", "--isolate", "--concurrency", "2", *COMMAND, cwd=shared / "app")
     write_at_once("command", ["/tmp/a", "$TMPDIR/b"])
     attack_runtime_api("command", "pair")
+    start("neighbour", *COMMAND, cwd=shared / "app")
+    attack_runtime_api("command", "neighbour", shares_network=True)
     equal([run("command", child % f"{SECRET}-2"), runs(f"{SECRET}-2")], [True, True])
     workers.pop("command").kill()
     until("the child ends", lambda: not runs(f"{SECRET}-2"))
@@ -262,6 +272,7 @@ os.execv(sys.argv[1], sys.argv[1:])
     COMMAND[3:3] = [shutil.which("setpriv"), f"--reuid={ALICE.pw_uid}"]
     start("command", *COMMAND, cwd=shared / "app", launcher=[sys.executable, "-c", forbid])
     attack_runtime_api("command", "bob")
+    attack_runtime_api("command", "twin")
     result = subprocess.run(scene.command("bob", "--isolate", *COMMAND), env=variables, capture_output=True, text=True, check=False, timeout=60)
     check(result.returncode != 0 and "--isolate: bubblewrap cannot" in result.stderr, result)
 

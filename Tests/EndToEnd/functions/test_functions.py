@@ -31,6 +31,16 @@ def test_functions_do_not_reach_each_other(workspace, host):
     workspace.script("function_isolation.py", host)
 
 
+@pytest.mark.needs("mounts", "networks")
+@pytest.mark.parametrize("user", ["root", pytest.param("ordinary", marks=pytest.mark.needs("users"))])
+def test_deployed_code_reaches_the_node_and_the_outside_but_not_loopback(workspace, user):
+    workspace.script("function_network.py", user)
+
+
+def test_a_runtime_api_serves_only_the_processes_of_its_command(dev):
+    dev.script("function_clients.py", BUSBAR)
+
+
 def test_log_groups_get_output_and_events(workspace):
     workspace.script("log_groups.py")
 

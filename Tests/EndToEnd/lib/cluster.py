@@ -38,7 +38,7 @@ def version_of(program: str) -> str:
 @functools.cache
 def sandbox_options() -> list[str]:
     """What a worker of deployed code needs on a machine where bubblewrap does not work."""
-    works = subprocess.run(["env", "bwrap", "--unshare-pid", "--ro-bind", "/", "/", "--proc", "/proc", "true"], capture_output=True, check=False)
+    works = subprocess.run(["env", "bwrap", "--unshare-pid", "--unshare-net", "--ro-bind", "/", "/", "--proc", "/proc", "true"], capture_output=True, check=False)
     return [] if works.returncode == 0 else ["--no-sandbox"]
 
 

@@ -2,7 +2,7 @@ import Testing
 
 @testable import FunctionHost
 
-/// Deployed code shares the network of its machine.
+/// Without a sandbox, deployed code shares the network of its machine.
 @Suite struct OpenAdminTests {
     @Test func aWorkerRefusesCodeBesideAnAdminAPIWithoutUsers() {
         var job = FunctionJob(name: "f", command: [], environment: [:], timeout: .zero, initTimeout: .zero) { _ in }

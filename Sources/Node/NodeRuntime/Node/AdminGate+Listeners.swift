@@ -5,6 +5,7 @@ import Gateway
 import NodeSettings
 import NodeSupport
 import SansIO
+import WorkerProtocol
 
 extension AdminGate {
     /// The handler of the admin listener. `audit` returns nil while the node writes no audit log.
@@ -31,10 +32,15 @@ extension AdminGate {
     }
 
     /// Serves the admin API on the API listener of a development node. Returns false for requests of the AWS API, which may have
-    /// any `Host`.
+    /// any `Host`. Deployed code needs this listener too, and gets only the AWS API without a token.
     func fallback(to admin: AdminEndpoints) -> (HTTPRequest, any HTTPReply) -> Bool {
         { [self] request, reply in
             guard !(reply.carrier is GatewayClient) else { return false }
+            guard requiresCredentials || !request.connection.remoteAddress.hasSuffix(DeployedCode.sourceAddress) else {
+                guard AdminRoutes.route(of: request) != nil else { return false }
+                reply.send(AdminRefusal("deployed code cannot use the admin API", status: 403).response)
+                return true
+            }
             // Presigned URLs and AssumeRoleWithWebIdentity come here too, and have no admin token.
             guard AdminRoutes.route(of: request) != nil || !requiresCredentials && foreignRefusal(of: request) == nil
             else { return false }

@@ -24,7 +24,7 @@ package struct DevelopmentEnvironment: Sendable {
     package var logLevel = Logger.Level.info
     /// The IP address of the listeners.
     private let host: String
-    /// Nil on loopback, where the admin API needs none.
+    /// Nil on IPv4 loopback, where the admin API needs none.
     private let adminToken: String?
 
     /// Reads the files of an earlier start, or creates them.
@@ -58,7 +58,9 @@ package struct DevelopmentEnvironment: Sendable {
         let key = self.directory.appendingPathComponent("endpoints.key").path
         if !FileManager.default.fileExists(atPath: key) { try IdentityFile.makeSealingKey(key, for: key) }
         sealing = try SealingKey(file: key, variable: nil, environment: [:])
-        adminToken = HostCheck.isLoopback(host) ? nil : try Self.provideToken(at: Self.tokenFile(in: self.directory))
+        // IPv6 has only one loopback address, so the node could not tell deployed code from other clients.
+        let isOpen: Bool = HostCheck.isLoopback(host) && host != "::1"
+        adminToken = isOpen ? nil : try Self.provideToken(at: Self.tokenFile(in: self.directory))
         rootKeyFile = self.directory.appendingPathComponent("root.key").path
         // A new key would not open an encrypted store, and would hide that its key is missing.
         if !FileManager.default.fileExists(atPath: rootKeyFile),
