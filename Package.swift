@@ -133,7 +133,7 @@ let systemTargets: [Target] = [
 /// A module may also import what its dependencies depend on.
 let modules: [Target] = [
     library(.cores, "AccessPolicy", ["TypedInput"]),
-    library(.cores, "AccessReview", ["SansIO"]),
+    library(.cores, "AccessReview", ["EventModel"]),
     library(.cores, "Accounting", ["EventModel", "RetryControl", collections("DequeModule")]),
     library(.cores, "Advice", ["AccessPolicy", "TemplateTree"]),
     library(.cores, "Certificates", ["COpenSSL", "SansIO"]),
@@ -181,7 +181,7 @@ let modules: [Target] = [
         "Queues",
         ["Accounting", "Metrics", "StorePorts", collections("DequeModule"), collections("HeapModule")]
     ),
-    library(.drivers, "Replication", ["Consensus", "EventModel", "StorePorts"]),
+    library(.drivers, "Replication", ["AccessReview", "Consensus", "EventModel", "StorePorts"]),
     library(.drivers, "RetainedModel", ["Arrivals"]),
     library(
         .drivers,
@@ -273,9 +273,8 @@ let modules: [Target] = [
         .node,
         "NodeSettings",
         [
-            "AccessReview", "Archiving", "Backups", "Brokers", "ClientSettings", "EmbeddedStore", "Functions",
-            "Gateway",
-            "HTTPTargets", "Partners", "Sessions", logging,
+            "Archiving", "Backups", "Brokers", "ClientSettings", "EmbeddedStore", "Functions", "Gateway", "HTTPTargets",
+            "Partners", "Sessions", logging,
         ]
     ),
     library(.node, "NodeSupport", ["AWSWire", "RootKeys"]),
@@ -302,7 +301,7 @@ let testTargets: [Target] = [
     support("TestSupport", []),
     tests(.apis, "AWSAPITests", ["Simulation", "TestSupport"]),
     tests(.cores, "AccessPolicyTests", ["AccessPolicy"]),
-    tests(.cores, "AccessReviewTests", ["AccessReview"]),
+    tests(.cores, "AccessReviewTests", ["AccessPolicy", "AccessReview"]),
     tests(.cores, "AccountingTests", ["Accounting", "MemoryPorts"]),
     tests(.cores, "AdviceTests", ["Advice"]),
     tests(.services, "ArchivingTests", ["Archiving", "RouterTestSupport", "TestSupport"]),

@@ -159,7 +159,7 @@ final class MemberDoctor {
                 "The cell's value is in effect. Make the file agree, or submit it with `busbar config reload --overwrite` there."
             let earlier: [String] = state.earlierEdits.compactMap(\.entry)
             let confirm: String =
-                "The file is an earlier version, so the cell's value is in effect. To apply the file, run \(ReloadRefusal.confirmation) there."
+                "The file is an earlier version, so the cell's value stays, without the grants that the file lacks. To apply the file, run \(ReloadRefusal.confirmation) there."
             let differences: [Finding] = state.differences.map { line in
                 let isEarlier: Bool = earlier.contains { line.hasPrefix($0 + ":") }
                 return Finding(.warning, "settings", node, line, remedy: isEarlier ? confirm : remedy)

@@ -14,7 +14,7 @@ extension ConfigCommand {
             discussion: """
                 Like SIGHUP, it applies valid changes and reports invalid ones. The exit status is 1 when something \
                 was refused. If tenants would lose service or data, it says so and asks first. An earlier version \
-                of a file applies only with --yes.
+                of a file only suspends the access that it lacks, and applies with --yes.
 
                 Scope: node and cell. On any member, it reloads that member and the leader. Edits of accounts, keys, \
                 revocation lists and delivery settings act on the cell; all other settings act on their node. In a cell \

@@ -1,3 +1,4 @@
+import AccessReview
 import AdminAPI
 import ArgumentParser
 import Authorization
@@ -5,7 +6,7 @@ import EventModel
 import NodeSettings
 import NodeSupport
 
-/// Granting and withdrawing is what these commands are for, so they print their plan and do not ask.
+/// Granting and withdrawing is what these commands are for, so they print their plan, and ask only about access that they do not name.
 struct NetworkCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "network",
@@ -18,7 +19,7 @@ struct NetworkCommand: ParsableCommand {
         static let needsAllCells: Bool = true
         static let configuration: CommandConfiguration = CommandConfiguration(
             commandName: "put",
-            abstract: "Create an entry of the setting networks, or replace it as a whole.",
+            abstract: "Create an entry of the setting networks, or replace the parts of it that the options name.",
             discussion: scope.help(
                 "It holds for API destinations, OAuth endpoints, identity providers and MQTT brokers, without a restart."
             )
@@ -45,31 +46,71 @@ struct NetworkCommand: ParsableCommand {
         @Flag(help: "Limit the accounts to the public hosts that other entries give them.")
         var noPublicHosts: Bool = false
 
+        @Option(help: ArgumentHelp("Remove a part of the entry. Repeatable.", valueName: "part"))
+        var without: [NetworkEntry.Part] = []
+
+        @Flag(help: "Do not ask before a change that gives access which the options do not name.")
+        var yes: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
             try NetworkCommand.check(name)
-            guard !to.isEmpty else { throw ValidationError("Name the accounts or the organization with --to.") }
             guard !noPublicHosts || publicHost.isEmpty else {
                 throw ValidationError("Give either --public-host or --no-public-hosts.")
-            }
-            guard !network.isEmpty || authorities != nil || !publicHost.isEmpty || noPublicHosts else {
-                throw ValidationError("Give --network, --authorities, --public-host or --no-public-hosts.")
             }
         }
 
         /// The file may be a pipe, so it is read once for all cells.
         func run(in group: LocalGroup) async throws {
-            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(), in: group, yes: true)
+            let clients: [AdminClient] = try ConfigCommand.cells(changing: NetworkRule.section, in: group).map {
+                try $0.client()
+            }
+            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(at: clients), in: group, yes: true)
         }
 
         func run() async throws {
-            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(), at: node.client(), yes: true)
+            let client: AdminClient = try node.client()
+            try await ConfigCommand.change(NetworkCommand.setting(name), to: value(at: [client]), at: client, yes: true)
         }
 
-        private func value() throws -> JSONValue {
+        /// The entry after the change. Throws unless the change follows the rules of access in each cell.
+        private func value(at clients: [AdminClient]) throws -> JSONValue {
+            let present: [NetworkEntry?] = try clients.map { client in
+                let settings: [SettingsView.Entry] = try client.call(\.settings, NetworkRule.section).settings
+                return settings.first { $0.name == NetworkCommand.setting(name) }?.value.object.map(NetworkEntry.init)
+            }
+            let named: JSONObject = try namedFields()
+            var entry: NetworkEntry = present.compactMap(\.self).first ?? NetworkEntry([:])
+            for member in named.members { entry.fields[member.key] = member.value }
+            for part in without {
+                guard named[part.rawValue] == nil else {
+                    throw ValidationError("\(part) cannot be both set and removed.")
+                }
+                entry.fields[part.rawValue] = nil
+            }
+            guard !entry.accounts.isEmpty else {
+                throw ValidationError("Name the accounts or the organization with --to.")
+            }
+            guard [.networks, .trustedCAs, .publicHosts].contains(where: entry.has) else {
+                throw ValidationError("Give --network, --authorities, --public-host or --no-public-hosts.")
+            }
+            var reviewed: [NetworkEntry?] = []
+            for former in present where !reviewed.contains(former) {
+                let parts: [NetworkEntry.Part] = NetworkEntry.Part.allCases.filter { named[$0.rawValue] != nil }
+                try Confirmation.review(
+                    entry.change(from: former, named: name, setting: parts, removing: without),
+                    yes: yes
+                )
+                reviewed.append(former)
+            }
+            return .object(entry.fields)
+        }
+
+        private func namedFields() throws -> JSONObject {
             let list: ([String]) -> JSONValue = { .array($0.map { .string($0) }) }
-            var entry: JSONObject = ["accounts": list(to)]
+            var entry: JSONObject = [:]
+            if !to.isEmpty { entry["accounts"] = list(to) }
             if !network.isEmpty { entry["networks"] = list(network) }
             if !port.isEmpty { entry["ports"] = list(port) }
             if !publicHost.isEmpty || noPublicHosts { entry["publicHosts"] = list(publicHost) }
@@ -82,7 +123,7 @@ struct NetworkCommand: ParsableCommand {
                     throw AdminClient.Failure(description: "--authorities \(file): \(error)")
                 }
             }
-            return .object(entry)
+            return entry
         }
     }
 
@@ -156,3 +197,5 @@ struct NetworkCommand: ParsableCommand {
         guard NetworkReader.isName(name) else { throw ValidationError("The name must be \(NetworkReader.nameForm).") }
     }
 }
+
+extension NetworkEntry.Part: ExpressibleByArgument {}

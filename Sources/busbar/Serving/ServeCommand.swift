@@ -18,6 +18,7 @@ struct ServeCommand: AsyncParsableCommand {
     var config: String
 
     func run() async throws {
+        EnvironmentFile(beside: config).noteStart()
         try Supervisor.runIfRequested()
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
@@ -34,7 +35,7 @@ struct ServeCommand: AsyncParsableCommand {
         var configuration = loaded.configuration
         // A member gets its identities from the cell. If it cannot use them, it is unfit to lead, but still votes.
         guard configuration.cellMembers == nil else { return try await CellProcess(loaded).run() }
-        try configuration.addIdentities(environment: ProcessInfo.processInfo.environment)
+        try configuration.addIdentities(environment: EnvironmentFile(beside: config).merged())
         try await CellDeparture.run(configuration)
         let identities: SingleNodeIdentities = try SingleNodeIdentities(loaded, at: .system)
         if let problem = identities.sealingProblem {

@@ -40,7 +40,8 @@ import Testing
         #expect(try bench.apply(shared).isEmpty)
         try bench.run(.changeKey(id: "BOB", .delete))
         for (text, id) in [(shared.replacing("id: OTHER", with: "id: RENAMED"), "RENAMED"), (shared, "OTHER")] {
-            #expect(try bench.apply(text).isEmpty)
+            // The way back is an earlier file.
+            #expect(try bench.apply(text).isEmpty == (id == "RENAMED") && bench.reload(text).isEmpty)
             #expect(bench.keys == (others.filter { $0 != "BOB" } + [id]).sorted())
         }
         #expect(try bench.apply(shared.replacing("id: BOB", with: "id: BOB2")).count == 1)
@@ -52,21 +53,22 @@ import Testing
         #expect(try bench.apply(renamed).isEmpty && bench.keys.contains("RENAMED"))
     }
 
-    @Test func aConfigurationWithoutAccountsChangesNothing() throws {
+    @Test func aConfigurationWithoutAccountsDeletesNothing() throws {
         let blank = String(bench.configuration.split(separator: "accounts:")[0])
-        #expect(try bench.apply(blank).count == 2 && bench.keys == all)
-        #expect(try bench.reload(blank + "accounts: []").count == 2 && bench.keys == all)
-        #expect(try bench.restart(blank).count == 2 && bench.keys == all)
+        let ofIdentityFile = ["CAROL1", "CAROL2", "SEALED"]
+        #expect(try bench.apply(blank).count == 2 && bench.keys == ofIdentityFile)
+        #expect(try bench.reload(blank + "accounts: []").count == 2 && bench.keys == ofIdentityFile)
+        #expect(try bench.restart(blank).count == 2 && bench.keys == ofIdentityFile)
         #expect(try bench.apply(bench.configuration).isEmpty && bench.keys == all)
     }
 
-    @Test func theKeysOfAMissingAccountAreWithheldUntilItsRemovalIsConfirmed() throws {
+    @Test func theKeysOfAMissingAccountAreSuspendedUntilItsRemovalIsConfirmed() throws {
         let former = bench.files.state
         #expect(try bench.restart(withoutOther).count == 1 && bench.keys == others)
         #expect(try bench.account("444455556666").keys.isEmpty)
         #expect(
             StateChanges.lines(from: former, to: bench.files.state)
-                == ["access key OTHER: withheld until its account is in the file again"]
+                == ["access key OTHER: suspended by the file of \(bench.files.files.configuration.node)"]
         )
         #expect(try bench.apply(bench.configuration).isEmpty && bench.keys == all)
         try bench.apply(withoutOther)
@@ -74,15 +76,18 @@ import Testing
         #expect(try bench.reload(bench.configuration).count == 1 && bench.keys == others)
     }
 
-    @Test func aWithheldKeyCanBeRevoked() throws {
+    @Test func aSuspendedKeyCanBeRevoked() throws {
         try bench.apply(withoutOther)
         try bench.run(.changeKey(id: "OTHER", .deactivate))
         #expect(try bench.apply(bench.configuration).isEmpty && bench.keys == others)
     }
 
-    @Test func anEarlierSecretAtARestartLeavesTheCurrentOneWorking() throws {
-        try bench.apply(bench.configuration.replacing("abcdef-6", with: "abcdef-7"))
-        #expect(try bench.restart(bench.configuration).count == 1)
+    @Test func anEarlierSecretAtARestartStaysDeadAndSuspendsTheCurrentOne() throws {
+        let newest = bench.configuration.replacing("abcdef-6", with: "abcdef-7")
+        try bench.apply(newest)
+        #expect(try bench.restart(bench.configuration).count == 1 && bench.keys == others)
+        #expect(try bench.reload(bench.configuration).count == 1 && bench.keys == others)
+        #expect(try bench.restart(newest).isEmpty)
         #expect(try bench.account("444455556666").keys.map(\.secret) == ["0123456789abcdef-7"])
         #expect(!bench.files.state.entries.values.contains { $0.contains("0123456789abcdef-") })
     }

@@ -42,7 +42,9 @@ import Testing
         try IdentityFile.edit(standby.identities) { $0.accounts = [] }
         let refusals = Array(try reload(standby).invalid.values)
         #expect(refusals.count == 1 && refusals.allSatisfy { $0.contains("stays there with its keys") })
-        #expect(try reload(standby, .confirm).invalid.isEmpty && reload(standby).invalid.isEmpty)
+        let verdict = try reload(standby, .confirm)
+        #expect(verdict.applied == ["account \(first): no longer follows the identity file, and keeps its keys"])
+        #expect(try verdict.invalid.isEmpty && reload(standby).invalid.isEmpty)
 
         try command { try $0.take(moving, of: try #require(AccountID(first))) }
         #expect(try reload(standby).invalid.isEmpty && keys(leader).count == 1)

@@ -111,6 +111,35 @@ import Testing
         #expect(node.maximumHops == 1 && refused.isEmpty)
     }
 
+    @Test func anEarlierFileSuspendsTheGrantsThatItLacks() throws {
+        let earlier = "networks: {erp: {accounts: ['111122223333'], networks: [10.1.0.0/16]}}"
+        let newest = """
+            networks: {erp: {accounts: ['111122223333'], networks: [10.0.0.0/8]}, all: {accounts: ['*'], networks: [10.9.0.0/16]}}
+            mqtt: {brokers: [{url: 'mqtt://broker.test', accounts: ['*']}]}
+            endpoints: {allowedNetworks: [192.168.0.0/16]}
+            """
+        try start(earlier)
+        let before = node
+        try reload(newest)
+        let granted = node
+        for step in [{ try self.reload(earlier) }, { try self.start(earlier) }] {
+            try step()
+            #expect(node.networks == before.networks && node.brokers.isEmpty && refused.count == 4)
+            #expect(node.endpoints.allowedNetworks.isEmpty)
+        }
+        try reload(newest)
+        #expect(node.networks == granted.networks && node.brokers == granted.brokers && refused.isEmpty)
+        try reload(earlier, isConfirmed: true)
+        #expect(node.networks == before.networks && refused.isEmpty)
+    }
+
+    @Test func aFileTakesAwayItsGrantAlthoughACommandHasChangedIt() throws {
+        try start("networks: {erp: {accounts: ['111122223333'], networks: [10.1.0.0/16]}}")
+        try set("networks.erp", "{accounts: ['*'], networks: [10.1.0.0/16]}")
+        try reload("maximumHops: 3")
+        #expect(node.networks.isEmpty && refused.isEmpty)
+    }
+
     @Test func anEarlierFileKeepsACopyOutOfTheBucket() throws {
         try start("")
         try start("offsite: {url: 'file:///mnt/a'}")

@@ -66,7 +66,7 @@ import Transport
         #expect(try reload(standby).invalid.values.first?.contains("was deleted") == true && keys(leader).isEmpty)
     }
 
-    @Test func aRestartedMajorityOnlyWithholdsTheKeysOfAnAccountWithData() throws {
+    @Test func aRestartedMajorityOnlySuspendsTheKeysOfAnAccountWithData() throws {
         try standby.configure(declared)
         try reload(standby)
         var submission = StateSubmission()
@@ -84,7 +84,7 @@ import Transport
         shard.run()
         state = merged
         #expect(try keys(leader).isEmpty && follow(leader).node.accounts.count == 1)
-        #expect(try reload(standby).applied == ["access key AKIAFILE: no longer withheld"])
+        #expect(try reload(standby).applied == ["access key AKIAFILE: no longer suspended"])
         #expect(try keys(leader) == ["AKIAFILE"])
     }
 
@@ -126,8 +126,26 @@ import Transport
         #expect(try keys(leader) == [ids[1]])
         #expect(!FileManager.default.fileExists(atPath: upgraded.directory + "/cell/baseline.json"))
         try IdentityFile.edit(upgraded.identities) { $0 = IdentityFile() }
+        #expect(try reload(upgraded).invalid.values.count { $0.contains("stays with its keys") } == 2)
         let verdict = try reload(upgraded, .confirm)
-        #expect(try verdict.applied.isEmpty && verdict.invalid.isEmpty && keys(leader) == [ids[1]])
+        #expect(
+            verdict.applied
+                == [first, second].map { "account \($0): no longer follows the identity file, and keeps its keys" }
+        )
+        #expect(try verdict.invalid.isEmpty && reload(upgraded).invalid.isEmpty && keys(leader) == [ids[1]])
+    }
+
+    @Test func whatLeavesAFileOfTheFormerReleaseStopsWorking() throws {
+        _ = [try add(first), try add(second)]
+        var former = try IdentityFile(entries: state.entries)
+        former.cellVersion = "V1"
+        try IdentityFile.edit(standby.identities) { $0 = former }
+        try reload(standby)
+        try IdentityFile.edit(standby.identities) { file in
+            file.accounts.removeLast()
+            file.accounts[0].keys = []
+        }
+        #expect(try reload(standby).invalid.keys.sorted() == ["identity/\(second)"] && keys(leader).isEmpty)
     }
 
     @Test func aFileOfTheFormerReleaseThatComesLateTakesOverNothing() throws {
@@ -140,8 +158,8 @@ import Transport
         try IdentityFile.edit(standby.identities) { $0 = former }
         try reload(standby)
         try own.write(to: URL(fileURLWithPath: standby.identities))
-        #expect(try reload(standby).invalid.isEmpty && keys(leader) == [made, declared])
-        #expect(try reload(standby, .confirm).applied.isEmpty && keys(leader) == [made, declared])
+        #expect(try reload(standby).invalid.keys.sorted() == ["identity/\(first)"] && keys(leader) == [made, declared])
+        #expect(try reload(standby, .confirm).invalid.isEmpty && keys(leader) == [made, declared])
     }
 
     @Test(arguments: [nil, "", "{", #"{"version": 2, "accounts": []}"#])

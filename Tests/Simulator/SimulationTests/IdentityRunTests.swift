@@ -14,7 +14,7 @@ import TrustSimulation
         #expect(violations.prefix(10) == [])
         let kinds = [
             "commands", "late commands", "earlier files", "dead secrets", "removed keys", "moves", "restores",
-            "reused secrets", "withheld keys",
+            "reused secrets", "suspended keys",
         ]
         #expect(kinds.filter { figures[$0] == nil } == [])
     }

@@ -13,6 +13,18 @@ extension CellState {
         }
     }
 
+    /// The accounts that the identity file has let go since `former`, and that keep their keys.
+    package func disownedAccounts(since former: CellState) -> [String] {
+        let rows: [String] = former.entries.keysDiffering(from: entries).filter { $0.hasPrefix(Declaration.prefix) }
+        return rows.compactMap { row in
+            guard let before = former.entries[row].flatMap(Declaration.init), let path = IdentityKey(before.key),
+                path.isAccount, !path.isDeclared, before.applied != nil, declaration(of: before.key).applied == nil,
+                entries[before.key] != nil || entries[Self.departedPrefix + path.account] != nil
+            else { return nil }
+            return path.account
+        }
+    }
+
     /// Whether a file changes or removes something that files have declared in an account which is now in another cell.
     func editsDepartedAccount(_ key: String, to value: String?) -> Bool {
         guard let path: IdentityKey = IdentityKey(key), entries[Self.departedPrefix + path.account] != nil,

@@ -45,6 +45,9 @@ extension CellState {
 
     private mutating func begin(with files: [StateEdit]) {
         forgetFiles(of: .settings)
+        apply(
+            suspensions.filter { FileSource.settings.contains($0.key) }.map { Suspension(key: $0.key, files: [:]).edit }
+        )
         // The accounts of a single node follow its file already.
         let files: [StateEdit] = files.filter { !hasAdoptedFiles || !FileSource.accounts.contains($0.key) }
         initialize(with: files) { Self.declaredKind(of: $0) != nil }

@@ -80,7 +80,7 @@ extension CellState {
             else { continue }
             let secret: String = ports.secret(key, value)
             guard !isDeleted(secret, of: path.account) else {
-                edits += [key, Self.withheldPrefix + path.name].map { StateEdit(key: $0, value: nil) }
+                edits += [key, Suspension.keyPrefix + path.name].map { StateEdit(key: $0, value: nil) }
                 continue
             }
             places[secret] = min(key, places[secret] ?? key)
@@ -93,7 +93,7 @@ extension CellState {
             let mark: String = Self.inactivePrefix + path.name
             let wasInactive: Bool = former.isInactive(path, value)
             if !declared.contains(path.name) { edits.append(StateEdit(key: mark, value: nil)) }
-            if places[secret] != key { edits.append(StateEdit(key: Self.withheldPrefix + path.name, value: nil)) }
+            if places[secret] != key { edits.append(StateEdit(key: Suspension.keyPrefix + path.name, value: nil)) }
             if let place = places[secret], let present = entries[place] {
                 guard wasInactive, place != key else { continue }
                 edits.append(

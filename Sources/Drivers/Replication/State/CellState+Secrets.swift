@@ -4,7 +4,7 @@ struct StoredKey {
     let value: String
     let path: IdentityKey
     let bare: String
-    /// A key that is only withheld counts as active.
+    /// A key that is only suspended counts as active.
     let isActive: Bool
 }
 
@@ -92,45 +92,5 @@ extension CellState {
             if !isContinued, !isShared { found[key] = reason + ": give the key a new one, or remove it" }
         }
         return found
-    }
-}
-
-/// A key whose account is missing from a file does not work, but is deleted only with that account.
-extension CellState {
-    /// `withheld/ID`. The value is the member whose file lacks the account.
-    package static let withheldPrefix: String = "withheld/"
-
-    /// Nil if the key is withheld already.
-    func withholding(_ path: IdentityKey, for member: String) -> StateEdit? {
-        let mark: String = Self.withheldPrefix + path.name
-        return entries[mark] == nil ? StateEdit(key: mark, value: member) : nil
-    }
-
-    /// The member for which an entry is withheld; nil if it is not.
-    func withholder(of key: String) -> String? {
-        IdentityKey(key).flatMap { $0.isAccessKey ? entries[Self.withheldPrefix + $0.name] : nil }
-    }
-
-    /// The edits of a restarted majority, with marks in place of the removal of accounts that have data. Nobody has agreed to that.
-    /// `own` are the proposals of the `member` that submits.
-    package func keepingAccounts(in edits: [StateEdit], own: [StateEdit], of member: String, _ ports: IdentityPorts)
-        -> [StateEdit]
-    {
-        let removed: [String] = edits.filter { $0.value == nil && entries[$0.key] != nil }.map(\.key)
-        let waiting: Set<String> = Set(
-            removed.filter { withholder(of: $0) != nil }.compactMap { IdentityKey($0)?.root }
-        )
-        let accounts: [String] = removed.filter { key in
-            guard let path = IdentityKey(key), path.isAccount, entries[path.otherAccount] == nil else { return false }
-            return waiting.contains(key) || ports.hasData(path.account)
-        }
-        guard !accounts.isEmpty else { return edits }
-        let names: Set<String> = Set(edits.filter { $0.value != nil }.compactMap { IdentityKey($0.key)?.name })
-        return edits.compactMap { edit in
-            guard edit.value == nil, let path = IdentityKey(edit.key), accounts.contains(path.root) else { return edit }
-            guard path.isAccessKey, !names.contains(path.name) else { return path.isCredential ? edit : nil }
-            return entries[edit.key] != nil && own.contains { $0.key == path.root }
-                ? withholding(path, for: member) : nil
-        }
     }
 }

@@ -42,14 +42,14 @@ extension CellState {
         record([SettingChange(time: time, author: author, name: "offsite.credentials", before: former, after: sealed)])
     }
 
-    /// The edits of files that count. Tidying a file does not undo a command, but overwriting the cell does.
+    /// The edits of files that count. Tidying a file does not undo a command, unless it takes a grant away or overwrites the cell.
     package func admitted(_ edits: [StateEdit]) -> [StateEdit] {
         guard !edits.isEmpty else { return edits }
         let ledger: SettingsLedger = ledger
         return edits.filter { edit in
             guard let name = SettingKey.name(of: edit.key) else { return true }
             if SettingKey.isOffsite(name), !sharesOffsite { return false }
-            return edit.value != nil || edit.since == nil || !ledger.holds(name)
+            return edit.value != nil || edit.since == nil || !ledger.holds(name) || SettingKey.grantsAccess(name)
         }
     }
 

@@ -61,10 +61,7 @@ package struct FileInput: Codable, Equatable, Sendable {
                 from: source == .settings ? source.entries(in: state.entries) : state.declared(by: source)
             )
         }
-        keys += file.keys.filter { key in
-            guard let other = state.withholder(of: key) else { return false }
-            return other == member || intent == .overwrite
-        }
+        keys += state.suspensions(in: source, decidedBy: member, intent).map(\.key)
         for key in keys {
             // These wait until the cell shares the section.
             let waits: Bool = !state.sharesOffsite && SettingKey.name(of: key).map(SettingKey.isOffsite) == true
@@ -91,24 +88,32 @@ extension CellState {
         -> [String: String]
     {
         let former: CellState = self
-        let refusals: [String: String] = take(inputs, ports)
+        var outcome: Outcome = take(inputs, ports)
+        removeDependents(since: former, except: Set(outcome.named.filter { $0.value != nil }.keys))
         settleSecrets(since: former, spared: former.secrets(in: inputs, ports), ports)
+        // Nothing that a file takes away may go on working unless a refusal says so.
+        if outcome.refusals.isEmpty, let key = outcome.named.keys.filter({ IdentityKey($0) != nil }).min() {
+            outcome.refusals[key] = breach(since: former, naming: outcome.named, ports)
+        }
         recordIdentities(since: former, by: author, at: time, ports)
         noteFileEdits(since: former, by: author, at: time)
-        return refusals
+        return outcome.refusals
     }
 
-    private mutating func take(_ inputs: [FileInput], _ ports: IdentityPorts) -> [String: String] {
-        guard !inputs.isEmpty else { return [:] }
+    private struct Outcome {
+        var refusals: [String: String] = [:]
+        /// The edits that the files ask for.
+        var named: [String: String?] = [:]
+    }
+
+    private mutating func take(_ inputs: [FileInput], _ ports: IdentityPorts) -> Outcome {
+        guard !inputs.isEmpty else { return Outcome() }
         for input in inputs where !knows(input.source, of: input.member) { meet(input) }
         var reviews: [FileReview] = []
-        var accounts: Set<String> = []
-        for input in inputs {
-            accounts.formUnion(input.changes.filter { $0.value != nil && IdentityKey($0.key)?.isAccount == true }.keys)
-        }
+        let arriving = Set(inputs.flatMap { $0.changes.filter { $0.value != nil }.keys })
         let moving: Set<String> = Set(Self.keys(in: inputs).map { ports.secret($0.key, $0.value) })
         for input in inputs {
-            reviews.append(FileReview(input, of: self, newAccounts: accounts, moving: moving, ports))
+            reviews.append(FileReview(input, of: self, arriving: arriving, moving: moving, ports))
         }
         let edits: [StateEdit] = admitted(reviews.flatMap(\.edits))
         var refusals: [String: String] = errors(in: edits, fromFile: true, ports)
@@ -123,8 +128,16 @@ extension CellState {
             memory.append(StateEdit(key: FileVersions.key(review.input.source), value: versions.text))
         }
         apply(memory)
-        for review in reviews { refusals.merge(review.refusals) { first, _ in first } }
-        return refusals
+        var outcome: Outcome = .init(refusals: refusals)
+        for review in reviews {
+            outcome.refusals.merge(review.refusals) { first, _ in first }
+            outcome.named.merge(review.input.changes.filter { !review.disowned.contains($0.key) }) { $1 }
+            for key in suspend(review.heldBack.union(refusals.keys), of: review.input, ports) {
+                let effect: String = suspension(of: key).isWhole ? "suspended" : "limited to what both versions allow"
+                outcome.refusals[key] = outcome.refusals[key].map { "\(effect); \($0)" }
+            }
+        }
+        return outcome
     }
 
     /// The edits of accounts and settings that ``take(_:by:at:_:)`` would make.

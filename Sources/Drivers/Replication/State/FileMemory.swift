@@ -131,6 +131,11 @@ extension CellState {
         FileVersions(source, in: self).digests.contains(FileSource.digest(of: file))
     }
 
+    /// Whether a file with these entries has been succeeded by another.
+    package func isEarlier(_ file: [String: String], as source: FileSource) -> Bool {
+        FileVersions(source, in: self).isEarlier(FileSource.digest(of: file))
+    }
+
     /// The entries of a member's file, as far as the cell has dealt with them; nil if it does not know that file.
     package func file(_ source: FileSource, of member: String) -> [String: String]? {
         guard knows(source, of: member) else { return nil }

@@ -5,20 +5,22 @@ struct FileReview {
     /// What to remember if the edits are applied, by key.
     private(set) var declarations: [String: Declaration] = [:]
     private(set) var refusals: [String: String] = [:]
+    /// The keys whose edits wait for consent. What they take away is suspended meanwhile.
+    private(set) var heldBack: Set<String> = []
+    /// The keys that the file lacks, but no longer governs.
+    private(set) var disowned: Set<String> = []
     /// Whether the file is the latest version from now on.
     private(set) var isLatest: Bool = false
 
     private let state: CellState
     private let ports: IdentityPorts
-    /// The keys of the accounts that the member's files add or change at the same time.
-    private let newAccounts: Set<String>
+    /// The keys that the member's files add or change at the same time.
+    private let arriving: Set<String>
     private let isEarlier: Bool
-    /// Whether a file that the node used to write has been replaced by another.
+    /// Whether a file that the node used to write has been replaced by one with none of its accounts.
     private let isReplaced: Bool
-    /// Whether it is a configuration without any account. That may be a template that has failed, so it removes nothing.
+    /// Whether it is a configuration without any account. That may be a template that has failed, so it deletes nothing.
     private let isBlank: Bool
-    /// The active keys that the file removes. Another ID for one of them gives nobody more access.
-    private var leaving: [StoredKey] = []
     /// The accounts and users that hold something which a command has made.
     private var holders: Set<String> = []
     /// Those that hold something whose removal waits for consent.
@@ -27,76 +29,72 @@ struct FileReview {
     private static let consent: String = "To confirm that, run `busbar config reload --yes`"
 
     /// `moving` are the digests of the keys that the member's files add or change.
-    init(_ input: FileInput, of state: CellState, newAccounts: Set<String>, moving: Set<String>, _ ports: IdentityPorts)
-    {
+    init(_ input: FileInput, of state: CellState, arriving: Set<String>, moving: Set<String>, _ ports: IdentityPorts) {
         self.input = input
         self.state = state
         self.ports = ports
-        self.newAccounts = newAccounts
+        self.arriving = arriving
         let versions: FileVersions = FileVersions(input.source, in: state)
         let removed: [String] = input.changes.filter { $0.value == nil }.keys.sorted(by: >)
         isEarlier = input.intent < .confirm && versions.isEarlier(input.digest)
-        isReplaced = removed.contains { IdentityKey($0)?.isAccount == true && state.declaration(of: $0).isAdopted }
+        let isAdoptedAccount: (Declaration) -> Bool = { $0.isAdopted && IdentityKey($0.key)?.isAccount == true }
+        isReplaced =
+            removed.contains { isAdoptedAccount(state.declaration(of: $0)) }
+            && !state.declarations(of: input.source).contains {
+                isAdoptedAccount($0) && $0.files[input.member] != nil && input.changes[$0.key] != .some(nil)
+            }
         isBlank = input.source == .accounts && input.digest == FileSource.digest(of: [:])
         if input.source == .identities, !removed.isEmpty { findHolders() }
         // Children come before their parents.
         for key in removed { review(key, nil) }
-        withhold(except: moving)
-        if isEarlier { leaving = edits.compactMap { state.storedKey($0.key, ports) }.filter(\.isActive) }
+        keepContentOfWaitingAccounts(except: moving)
         for case (let key, let value?) in input.changes.sorted(by: { $0.key < $1.key }) { review(key, value) }
         guard !isBlank || refusals.isEmpty else { return }
         isLatest =
             input.intent == .note
             ? input.isComplete && !versions.digests.contains(input.digest)
             : !isEarlier && !input.changes.isEmpty
-                || isEarlier && refusals.isEmpty && !edits.isEmpty
     }
 
-    /// An account whose removal waits for consent keeps its users and roles, and its keys only stop working.
-    private mutating func withhold(except moving: Set<String>) {
-        var kept: [StateEdit] = []
+    /// An account whose removal waits for consent loses nothing that is in it, except the keys that go to another account.
+    private mutating func keepContentOfWaitingAccounts(except moving: Set<String>) {
         for edit in edits {
-            guard let path = IdentityKey(edit.key), let present = state.entries[edit.key],
-                input.changes[path.root] == .some(nil), refusals[path.root]?.hasSuffix(Self.consent) == true,
-                path.isAccessKey ? !moving.contains(ports.secret(edit.key, present)) : !path.isCredential
-            else {
-                kept.append(edit)
-                continue
-            }
+            guard let path = IdentityKey(edit.key), let present = state.entries[edit.key], heldBack.contains(path.root),
+                !(path.isAccessKey && moving.contains(ports.secret(edit.key, present)))
+            else { continue }
             declarations[edit.key] = nil
-            if path.isAccessKey, let mark = state.withholding(path, for: input.member) { kept.append(mark) }
+            heldBack.insert(edit.key)
         }
-        edits = kept
-    }
-
-    /// Whether the file has a withheld key again, with the same secret.
-    private func releases(_ key: String, _ value: String?) -> Bool {
-        guard let member = state.withholder(of: key), let value, let present = state.entries[key] else { return false }
-        return (member == input.member || input.intent == .overwrite)
-            && ports.secret(key, value) == ports.secret(key, present)
+        edits.removeAll { heldBack.contains($0.key) }
     }
 
     private mutating func findHolders() {
         for key in state.entries.keys where input.source.contains(key) {
             let declaration: Declaration = state.declaration(of: key)
-            let isForeign: Bool =
-                declaration.applied == nil && declaration.files[input.member] == nil
-                || isReplaced && declaration.isAdopted
-            if isForeign { holders.formUnion(sequence(first: key, next: CellState.parent).dropFirst()) }
+            guard declaration.applied == nil && declaration.files[input.member] == nil, let path = IdentityKey(key),
+                !path.principalKeys.contains(where: isLeaving)
+            else { continue }
+            holders.formUnion(sequence(first: key, next: CellState.parent).dropFirst())
         }
     }
 
+    /// Whether the file removes a user that the other file does not take over. It goes with the keys that commands have given it.
+    private func isLeaving(_ user: String) -> Bool {
+        guard input.changes[user] == .some(nil), let twin = IdentityKey(user)?.twin else { return false }
+        return state.entries[twin] == nil && !arriving.contains(twin)
+    }
+
     private mutating func review(_ key: String, _ value: String?) {
-        guard !holdsBackForDeparture(key, value) else { return }
+        guard !refusesUngoverned(key, value) else { return }
         var declaration: Declaration = state.declaration(of: key)
         let present: String? = state.entries[key]
         if input.isWrittenByNode == true, present != nil, declaration.applied == nil { declaration.isAdopted = true }
         if input.intent == .overwrite, input.source == .settings { declaration.applied = present }
-        let base: String? = input.intent == .overwrite ? declaration.applied : declaration.files[input.member]
+        // After a restore, the cell does not know what the file had before it suspended the entry.
+        let isUnknown: Bool = declaration.files[input.member] == value && !state.suspension(of: key).files.isEmpty
+        let base: String? =
+            input.intent == .overwrite || isUnknown ? declaration.applied : declaration.files[input.member]
         declaration.files[input.member] = value
-        if releases(key, value), let path = IdentityKey(key) {
-            edits.append(StateEdit(key: CellState.withheldPrefix + path.name, value: nil))
-        }
         if value == present { return remember(declaration, applied: value) }
         if value != nil, value == declaration.applied { return remember(declaration, applied: value) }
         guard input.intent > .note else { return }
@@ -112,34 +110,48 @@ struct FileReview {
         }
     }
 
-    /// Refuses the edits of an account that has moved away. They are offered again, so they apply if it returns.
-    private mutating func holdsBackForDeparture(_ key: String, _ value: String?) -> Bool {
-        guard let path: IdentityKey = IdentityKey(key), state.editsDepartedAccount(key, to: value),
-            !(isReplaced && state.declaration(of: key).isAdopted)
+    /// Refuses the edits that cannot reach their account, so that they do not pass for applied. They are offered again, and so apply if
+    /// a moved account returns. With consent, the file lets go of the account.
+    private mutating func refusesUngoverned(_ key: String, _ value: String?) -> Bool {
+        guard let path: IdentityKey = IdentityKey(key) else { return false }
+        let hasMoved: Bool = state.editsDepartedAccount(key, to: value)
+        guard
+            hasMoved || isReplaced && value == nil && state.entries[key] != nil && state.declaration(of: key).isAdopted
         else { return false }
-        let cause: String = "account \(path.account) has moved to another cell, which does not read this file"
+        let cause: String =
+            hasMoved
+            ? "account \(path.account) has moved to another cell, which does not read this file"
+            : "this file replaces one that the node has written"
         guard input.changes[path.root] == .some(nil) else {
             let remedy: String =
                 path.isAccessKey
                 ? "The key still works there: revoke it with `busbar key delete \(path.name)`"
                 : "Make the change with a command"
-            refuse(key, "not applied, because \(cause). \(remedy), and remove the account from the file")
+            refusals[key] = "not applied, because \(cause). \(remedy), and remove the account from the file"
             return true
         }
-        guard input.intent < .confirm else { return false }
-        if path.isAccount { refuse(key, "\(cause), so it stays there with its keys. \(Self.consent)") }
+        if input.intent >= .confirm {
+            var declaration: Declaration = state.declaration(of: key)
+            declaration.files[input.member] = nil
+            remember(declaration, applied: nil)
+            disowned.insert(key)
+        } else if path.isAccount {
+            refusals[key] = "\(cause), so it stays \(hasMoved ? "there " : "")with its keys. \(Self.consent)"
+        }
         return true
     }
 
     private mutating func remove(_ declaration: Declaration, _ path: IdentityKey, present: String, base: String?) {
         let key: String = declaration.key
-        if isReplaced, declaration.isAdopted { return remember(declaration, applied: nil) }
         if isBlank { return keep(declaration, path) }
-        if path.isCredential, let base, !path.isAccessKey || ports.secret(key, base) == ports.secret(key, present) {
-            return change(declaration, to: nil)
+        let isOwnCredential: Bool =
+            path.isCredential
+            && base.map { !path.isAccessKey || ports.secret(key, $0) == ports.secret(key, present) } == true
+        guard isOwnCredential || declaration.applied != nil || declaration.isAdopted else {
+            return remember(declaration, applied: nil)
         }
-        guard declaration.applied != nil || declaration.isAdopted else { return remember(declaration, applied: nil) }
         if isEarlier { return refuseAsEarlier(key, nil) }
+        if isOwnCredential { return change(declaration, to: nil) }
         if holders.contains(key) {
             refusals[key] = "it stays, because commands have made users or keys in it. Remove it with a command"
             return remember(declaration, applied: nil)
@@ -147,7 +159,7 @@ struct FileReview {
         guard input.intent < .confirm else { return change(declaration, to: nil) }
         let account: String = path.root
         if input.changes[account] == .some(nil), !holders.contains(account), state.entries[path.otherAccount] == nil,
-            !newAccounts.contains(path.otherAccount), ports.hasData(path.account)
+            !arriving.contains(path.otherAccount), ports.hasData(path.account)
         {
             refuse(key, "not removed, because account \(path.account) has resources or events. \(Self.consent)")
         } else if present != declaration.applied || waiting.contains(key) {
@@ -157,14 +169,17 @@ struct FileReview {
         }
     }
 
-    /// For a configuration without accounts. An account of which it has declared nothing but itself can still become one of commands.
+    /// For a configuration without accounts. It can let go only of an account in which commands have made everything.
     private mutating func keep(_ declaration: Declaration, _ path: IdentityKey) {
         let key: String = declaration.key
-        guard path.isAccount else { return }
+        guard path.isAccount else {
+            heldBack.insert(key)
+            return
+        }
         guard state.entries[path.otherAccount] != nil, !state.entries.keys.contains(where: { $0.hasPrefix(key + "/") })
         else {
             refusals[key] =
-                "it stays with its keys, because a configuration without any account changes nothing. "
+                "its keys and roles are only suspended, because a configuration without any account deletes nothing. "
                 + "Declare it again, or remove it with `busbar tenant remove`"
             return
         }
@@ -178,16 +193,11 @@ struct FileReview {
         if path.isAccessKey, state.isDeleted(ports.secret(key, value), of: path.account) {
             return change(declaration, to: value)
         }
-        if isEarlier, !path.isAccessKey || !isRenamed(key, value) { return refuseAsEarlier(key, value) }
+        if isEarlier { return refuseAsEarlier(key, value) }
         guard path.isAccessKey || input.intent >= .confirm || base == nil && declaration.applied == nil else {
             return refuse(key, "not added, because the cell has removed it. \(Self.consent)")
         }
         change(declaration, to: value)
-    }
-
-    private func isRenamed(_ key: String, _ value: String) -> Bool {
-        let bare: String? = leaving.isEmpty ? nil : state.bareSecret(key, value, ports)
-        return leaving.contains { $0.bare == bare && CellState.parent(of: $0.key) == CellState.parent(of: key) }
     }
 
     private mutating func update(
@@ -202,11 +212,13 @@ struct FileReview {
         var next: EntryFields = EntryFields(present)
         var applied: EntryFields = EntryFields(declaration.applied)
         var refusal: String?
+        // A move seals the same secret anew.
+        let isSameKey: Bool = path.isAccessKey && ports.secret(key, value) == ports.secret(key, present)
         for name in wanted.names(differingFrom: EntryFields(base)) where wanted[name] != applied[name] {
             let isSwitch: Bool = path.isAccessKey && name == EntryFields.active
-            if wanted[name] == next[name] || isSwitch && wanted.isInactive {
+            if wanted[name] == next[name] || (isSwitch ? wanted.isInactive && !isEarlier : isSameKey) {
                 next[name] = wanted[name]
-            } else if isSwitch {
+            } else if isSwitch, !wanted.isInactive {
                 refusal = "it stays inactive: only `busbar key activate` reactivates a key"
             } else if isEarlier {
                 refusal = Self.earlier("change it")
@@ -223,7 +235,7 @@ struct FileReview {
         }
         var declaration: Declaration = declaration
         if let refusal {
-            refusals[key] = refusal
+            refuse(key, refusal)
             declaration.files[input.member] = state.declaration(of: key).files[input.member]
             guard declaration.applied != nil else { return }
         }
@@ -247,6 +259,7 @@ struct FileReview {
 
     private mutating func refuse(_ key: String, _ reason: String) {
         refusals[key] = reason
+        heldBack.insert(key)
         if let parent = CellState.parent(of: key) { waiting.insert(parent) }
     }
 

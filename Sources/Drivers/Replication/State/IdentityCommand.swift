@@ -20,7 +20,7 @@ package struct IdentityCommand: Codable, Equatable, Sendable {
     /// Set for a command that waits in a queue, so that it runs only once.
     package var id: String?
     package let author: String
-    package let changes: [Change]
+    package private(set) var changes: [Change]
     let departed: [String]
     private(set) var revocations: [Revocation]?
 
@@ -34,6 +34,17 @@ package struct IdentityCommand: Codable, Equatable, Sendable {
         self.author = author
         self.departed = departed.sorted()
         changes = before.keysDiffering(from: after).map { Change(key: $0, before: before[$0], after: after[$0]) }
+    }
+
+    /// Makes the command set some fields of an entry even though it saw them with these values, because it may have seen an outdated
+    /// state. No fields stand for the entry as a whole.
+    package mutating func insist(on fields: [[String]], of key: String, value: String?) {
+        let own: Change? = changes.first { $0.key == key }
+        guard own == nil || !fields.isEmpty && own?.before != nil else { return }
+        var before = EntryFields(own?.before ?? value)
+        for name in fields { before[name] = "null" }
+        changes.removeAll { $0.key == key }
+        changes.append(Change(key: key, before: fields.isEmpty ? nil : before.text, after: value))
     }
 
     /// Makes the command also revoke the keys to which a file gives the same secrets before it runs. `state` is what it saw.
@@ -110,7 +121,13 @@ extension CellState {
             edits.append(StateEdit(key: Self.commandsKey, value: kept))
         }
         apply(edits + departureMarks(for: command))
+        removeDependents(since: former)
         settleSecrets(since: former, departed: Set(command.departed), ports)
+        let named: [String: String?] = former.named(by: edits)
+        if let key = named.keys.min(), let reason = breach(since: former, naming: named, ports) {
+            self = former
+            return [key: reason]
+        }
         recordIdentities(since: former, by: command.author, at: time, ports)
         return [:]
     }

@@ -14,13 +14,23 @@ struct IdentityKey {
     var name: String { String(components[components.count - 1]) }
     var isAccount: Bool { components.count == 2 }
     var isAccessKey: Bool { kind == "key" }
-    var isCredential: Bool { kind == "key" || kind == "certificate" }
+    var isCertificate: Bool { kind == "certificate" }
+    var isCredential: Bool { isAccessKey || isCertificate }
+    var isRole: Bool { kind == "role" }
+    var isPrincipal: Bool { isRole || kind == "user" }
     /// Whether it comes from the section `accounts`. The value of such an access key is the digest of its secret.
     var isDeclared: Bool { components[0] == "declared" }
     /// The key of its account.
     var root: String { "\(components[0])/\(account)" }
     /// The key of the same account in the other source.
     var otherAccount: String { (isDeclared ? "identity/" : "declared/") + account }
+    /// The key of the same entry in the other source.
+    var twin: String { ([otherAccount[...]] + components.dropFirst(2)).joined(separator: "/") }
+    /// The keys, in both sources, of the user or the role that it is or belongs to. A command keeps the keys of a declared user in its twin.
+    var principalKeys: [String] {
+        guard components.count > 3, components[2] != "key" else { return [] }
+        return [root, otherAccount].map { "\($0)/\(components[2])/\(components[3])" }
+    }
 
     private var kind: Substring { components.count > 3 ? components[components.count - 2] : "account" }
 }
@@ -35,6 +45,8 @@ package struct IdentityPorts {
     package var canonical: (String, String) -> String = { $1 }
     /// What reports call an entry.
     package var subject: (String) -> String = { $0 }
+    /// Whether a principal or a setting of a state would allow less if it had to agree with another value.
+    package var narrows: (CellState, String, String?) -> Bool = { _, _, _ in true }
     /// Whether the cell has resources or events of an account.
     package var hasData: (String) -> Bool = { _ in false }
     /// Why the cell cannot use some of these edits, by key.

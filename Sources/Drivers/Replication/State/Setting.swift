@@ -22,10 +22,18 @@ package enum SettingKey {
     /// The settings that say where the offsite backup is.
     package static let location: [String] = [offsiteURL, "offsite.endpoint", "offsite.region"]
 
+    private static let grants: [String] = [
+        "endpoints.allowedNetworks", "functions", "issuers", "mqtt", "partners", "serviceEvents", "services",
+    ]
     private static let general: String = "setting/"
     private static let offsite: String = "offsite/"
 
     package static func isOffsite(_ name: String) -> Bool { name.utf8.starts(with: "offsite.".utf8) }
+
+    /// Whether a setting lets accounts reach something, or lets somebody act in accounts.
+    package static func grantsAccess(_ name: String) -> Bool {
+        name.utf8.starts(with: "networks.".utf8) || grants.contains(name)
+    }
 
     package static func entry(of name: String) -> String { (isOffsite(name) ? offsite : general) + name }
 

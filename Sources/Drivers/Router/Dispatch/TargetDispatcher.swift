@@ -36,6 +36,8 @@ package final class TargetDispatcher {
     var orderedSenders: [UInt64: String] = [:]
     /// See ``strandDeliveries(to:)``.
     var unhostedAccounts: Set<AccountID> = []
+    /// The accounts in which an operator's file has suspended some rights. Their refused deliveries wait.
+    package var accountsWithSuspendedRights: Set<AccountID> = []
 
     init(_ context: RouterContext) {
         self.context = context
@@ -215,7 +217,7 @@ extension TargetDispatcher: DeliveryDispatcher {
                 return watched(.all(attempts.count, .failed(failure)))
             }
             let patient = context.edgeSetup(of: target.target.account)?.deferringRefusals(of: attempts, watched)
-            return attempt(attempts, at: target, report: deferringRefusals(patient ?? watched))
+            return attempt(attempts, at: target, report: deferringRefusals(at: target, patient ?? watched))
         }
         let text = "The target's definition is no longer in the catalog."
         report(.all(attempts.count, .failed(.permanent("NO_RESOURCE", text))))

@@ -18,6 +18,8 @@ package struct AccountTables: Sendable {
     package var legacyKeys: KeyList = KeyList()
     /// Empty for an account without one.
     package var names: [AccountID: String] = [:]
+    /// The accounts in which a file has suspended some rights.
+    package var withSuspendedRights: Set<AccountID> = []
 
     package init(
         accounts: Set<AccountID>,
@@ -45,6 +47,7 @@ extension AccountTables {
         )
         directory = IdentityDirectory(accounts.map(\.declaration))
         quotaSources.general = general
+        withSuspendedRights = Set(accounts.filter(\.hasSuspendedRights).map(\.id))
         for account in accounts {
             quotas[account.id] = general.merging(account.quotas) { $1 }
             quotaSources.own[account.id] = account.quotas

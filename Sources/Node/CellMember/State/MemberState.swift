@@ -162,7 +162,12 @@ final class MemberState {
     private var intents: [FileSource: FileInput.Intent] {
         let own: FileInput.Intent = isConfirmed ? .confirm : .apply
         let configured: FileInput.Intent = due == .overwrite ? .overwrite : due == .reload ? own : .note
-        return [.identities: own, .accounts: configured, .settings: configured]
+        var intents: [FileSource: FileInput.Intent] = [.identities: own, .accounts: configured, .settings: configured]
+        // An earlier file only suspends, so it needs no majority.
+        for source in FileSource.allCases where intents[source] == .note {
+            if let state, files.isEarlier(source, in: state) { intents[source] = .apply }
+        }
+        return intents
     }
 
     /// A queue that cannot be read must not keep the member from following its cell. It shows among the ``writeFailures``.

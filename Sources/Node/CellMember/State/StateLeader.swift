@@ -17,7 +17,7 @@ final class StateLeader {
     /// The settings of the cell that this leader does not use yet.
     private(set) var needsRestart: [String] = []
     private let term: UInt64
-    private let initialEntries: [String: String]
+    private let initial: CellState
     private var applied: NodeConfiguration
     /// The keys that the latest commits have changed, each with the revision before it.
     private var changes: [(after: UInt64, keys: [String])] = []
@@ -29,7 +29,7 @@ final class StateLeader {
 
     /// `state` is the one with which the node has started.
     init(_ node: RunningNode, term: UInt64, state: CellState) {
-        (self.node, self.term, initialEntries, applied) = (node, term, state.entries, node.configuration)
+        (self.node, self.term, initial, applied) = (node, term, state, node.configuration)
     }
 
     func note(_ request: StateRequest, from member: String) { requests[member] = (request, .now) }
@@ -74,7 +74,7 @@ final class StateLeader {
 
     /// Makes the node use what it can change while it runs.
     func apply(_ configuration: NodeConfiguration, of state: CellState) throws {
-        needsRestart = SharedSettings.needingRestart(from: initialEntries, to: state.entries)
+        needsRestart = SharedSettings.needingRestart(from: initial, to: state)
         let isSame = configuration.accounts == applied.accounts && configuration.accountQuotas == applied.accountQuotas
         let tables = isSame ? nil : AccountTables(configuration.accounts, quotas: configuration.accountQuotas)
         let services = configuration.services == applied.services ? nil : configuration.services

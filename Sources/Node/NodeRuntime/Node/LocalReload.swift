@@ -50,8 +50,10 @@ package struct LocalReload: Sendable {
         complete: (ConfigurationFile.Reading) -> ConfigurationFile.Reading = { $0 }
     ) -> ConfigurationFile.Reading? {
         var reading: ConfigurationFile.Reading?
+        let variables = EnvironmentFile(beside: file)
+        if let refusal = variables.refusal() { report.refused.append(refusal) }
         do {
-            let environment = ProcessInfo.processInfo.environment
+            let environment: [String: String] = variables.merged()
             reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
         } catch {
             report.refused.append(ReloadRefusal(unreadable: file, error))

@@ -237,6 +237,7 @@ package final class NodeCore {
         gateway?.api.legacyKeys = tables.legacyKeys
         decider.directory = tables.directory
         router.host(tables.accounts)
+        router.targets.accountsWithSuspendedRights = tables.withSuspendedRights
         parts.sessions.declaredRolesChanged()
         parts.networks.accountsChanged()
         router.ledger.apply(tables.quotas)

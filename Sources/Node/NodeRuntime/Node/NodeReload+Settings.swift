@@ -87,7 +87,7 @@ extension NodeReload {
             if let command { return try plan(command, by: "", isDraining: false).consequences }
             let reading: ConfigurationFile.Reading
             do {
-                let environment: [String: String] = ProcessInfo.processInfo.environment
+                let environment: [String: String] = EnvironmentFile(beside: file).merged()
                 let text: String = try ConfigurationFile.text(file)
                 reading = try ConfigurationFile.read(text, file: file, environment: environment)
             } catch {
@@ -125,7 +125,7 @@ extension NodeReload {
     }
 
     private func plan(_ command: SettingsCommand, by author: String, isDraining: Bool) throws -> Plan {
-        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let environment: [String: String] = EnvironmentFile(beside: file).merged()
         let reading = try ConfigurationFile.read(ConfigurationFile.text(file), file: file, environment: environment)
         guard reading.problems.isEmpty else {
             throw ConfigurationFile.Invalid(file: file, problems: reading.problems.map(\.description))

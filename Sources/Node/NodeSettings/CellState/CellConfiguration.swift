@@ -19,7 +19,7 @@ package struct CellConfiguration: Sendable {
         node = files.configuration
         accounts = try CellAccounts(state, secrets: files.secrets, after: former?.accounts)
         let (entries, secrets) = (state.entries, files.secrets)
-        if let error = try SharedSettings.apply(entries, to: &node).first {
+        if let error = try SharedSettings.apply(SuspendedSettings.entries(of: state), to: &node).first {
             problems[.settings] = "it cannot read a setting of the cell: \(error)"
         }
         if let problem = secrets.complete(&node).last { problems[.settings] = problem }

@@ -19,8 +19,8 @@ package struct SingleNodeSettings: Sendable {
     package private(set) var earlyFailure: String?
     /// The edits that are not applied, because the file is an earlier version.
     package private(set) var refusals: [ReloadRefusal] = []
-    /// The entries with which the node has started.
-    private var initial: [String: String] = [:]
+    /// The state with which the node has started.
+    private var initial = CellState()
     /// What the store has of ``keys``.
     private var stored: CellState = CellState()
     private var memory = SettingsMemory(in: CellState())
@@ -65,14 +65,17 @@ package struct SingleNodeSettings: Sendable {
         written = SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }
         self.isRestored = isRestored
         start(with: stored, at: time)
-        initial = state.entries
+        initial = state
     }
 
     /// The ledger decides what a restored node takes from its file.
     private mutating func start(with stored: CellState, at time: Timestamp) {
         memory = SettingsMemory(in: stored)
-        remember(isRestored ? .confirm : .apply, except: [], exempt: SharedOffsite.locationKeys, stored.ledger)
+        // A restore gives no consent to what the backup had suspended.
+        let intent: FileInput.Intent = isRestored && memory.suspensions.isEmpty ? .confirm : .apply
+        remember(intent, except: [], exempt: SharedOffsite.locationKeys, stored.ledger)
         state = CellState(single: stored, file: memory.settings, isRestored: isRestored, at: time)
+        state.entries.merge(memory.suspensions) { $1 }
     }
 
     private mutating func remember(
@@ -82,7 +85,9 @@ package struct SingleNodeSettings: Sendable {
         _ ledger: SettingsLedger
     ) {
         // These edits leave the value that a command has set.
-        let idle: [String] = ledger.held.filter { written[$0.key] == nil || written[$0.key] == $0.value }.map(\.key)
+        let idle: [String] = ledger.held.filter { held in
+            written[held.key] == held.value || written[held.key] == nil && !SettingKey.grantsAccess(held.name)
+        }.map(\.key)
         let reasons: [String: String] = memory.take(written, intent, except: held, exempt: exempt + idle)
         let file: String = editor.file
         refusals = reasons.sorted { $0.key < $1.key }.map {
@@ -95,7 +100,8 @@ package struct SingleNodeSettings: Sendable {
         let former: CellState = state
         stored = try CellState(rows: rows)
         start(with: stored, at: time)
-        return state.settings != former.settings || state.ledger.bucketAccess != former.ledger.bucketAccess
+        return state.settings != former.settings || state.suspensions != former.suspensions
+            || state.ledger.bucketAccess != former.ledger.bucketAccess
     }
 
     /// Takes the edits of the file. A section with an error counts as unchanged, and so do the settings in `except`. An earlier
@@ -109,17 +115,19 @@ package struct SingleNodeSettings: Sendable {
         written = SharedSettings.entries(of: reading, former: written)
         remember(isConfirmed ? .confirm : .apply, except: held.map(SettingKey.entry), exempt: [], state.ledger)
         state = CellState(single: state, file: memory.settings, isRestored: false, at: time)
+        state.entries.merge(memory.suspensions) { $1 }
+        let environment: [String: String] = EnvironmentFile(beside: editor.file).merged(with: editor.environment)
         var secrets: MemberSecrets = editor.secrets
         _ = secrets.learn(reading.configuration)
         var own: NodeConfiguration = editor.own
         if reading.problems.isEmpty {
-            secrets.readKeys(of: reading.configuration, environment: editor.environment)
+            secrets.readKeys(of: reading.configuration, environment: environment)
             own = reading.configuration
         }
         editor = SettingsEditor(
             file: editor.file,
             tree: reading.problems.isEmpty ? reading.tree : editor.tree,
-            environment: editor.environment,
+            environment: environment,
             own: own,
             secrets: secrets
         )
@@ -131,10 +139,11 @@ package struct SingleNodeSettings: Sendable {
         var problems: [String] = offsite.problem.map { [$0] } ?? []
         node.offsite = editor.own.suspendsOffsite || Isolation.isOn ? nil : offsite.settings
         if SettingsLedger(in: stored) == nil { problems.append("it cannot read what commands have set") }
-        let edits: [Setting] = SettingKey.settings(in: written).edits(to: state.settings)
+        let inForce: [String: String] = SuspendedSettings.entries(of: state)
+        let edits: [Setting] = SettingKey.settings(in: written).edits(to: SettingKey.settings(in: inForce))
         guard !edits.isEmpty else { return problems }
         do {
-            problems += try SharedSettings.apply(state.entries, to: &node) + editor.secrets.complete(&node)
+            problems += try SharedSettings.apply(inForce, to: &node) + editor.secrets.complete(&node)
             let places: FileSettings = FileSettings(FileNode(try SharedSettings.document(with: edits)))
             node.settings.values = node.settings.values
                 .filter { place in !edits.contains { place.key.isWithin($0.name) } }.merging(places.values) { $1 }
@@ -149,7 +158,7 @@ package struct SingleNodeSettings: Sendable {
 
     /// The settings of a state that the node would use only after a restart.
     package func pending(in state: CellState) -> [String] {
-        SharedSettings.needingRestart(from: initial, to: state.entries)
+        SharedSettings.needingRestart(from: initial, to: state)
     }
 
     /// The same settings after a command.

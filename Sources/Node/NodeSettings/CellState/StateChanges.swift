@@ -18,9 +18,13 @@ package enum StateChanges {
         let added: Set<String> = Set(keys.filter { former.entries[$0] == nil && isIdentity($0) }.map(subject))
         let lines: [String] = keys.compactMap { key -> String? in
             let (before, after) = (former.entries[key], next.entries[key])
-            if key.hasPrefix(CellState.inactivePrefix) || key.hasPrefix(CellState.withheldPrefix) {
+            if key.hasPrefix(CellState.inactivePrefix) || key.hasPrefix(Suspension.keyPrefix) {
                 let name: String = "access key \(EntryPath(key).name)"
-                return removed.contains(name) ? nil : "\(name): \(effect(ofMark: key, isSet: after != nil))"
+                return removed.contains(name) ? nil : "\(name): \(effect(ofMark: key, after))"
+            }
+            if key.hasPrefix(Suspension.prefix), let entry = Suspension(after ?? before ?? "")?.key {
+                guard former.entries[entry] == next.entries[entry] else { return nil }
+                return "\(subject(of: entry)): \(effect(of: next.suspension(of: entry)))"
             }
             let change: String = before == nil ? "added" : after == nil ? "removed" : "changed"
             switch EntryKind(key: key) {
@@ -35,16 +39,28 @@ package enum StateChanges {
             case .secret, .requires, .cell, nil: return nil
             }
         }
-        return Set(lines).sorted()
+        let disowned: [String] = next.disownedAccounts(since: former).map {
+            "account \($0): no longer follows the identity file, and keeps its keys"
+        }
+        return Set(lines + disowned).sorted()
     }
 
     private static func isIdentity(_ key: String) -> Bool {
         EntryKind.declared.contains(key) || EntryKind.identity.contains(key)
     }
 
-    private static func effect(ofMark key: String, isSet: Bool) -> String {
-        guard key.hasPrefix(CellState.withheldPrefix) else { return isSet ? "deactivated" : "no longer inactive" }
-        return isSet ? "withheld until its account is in the file again" : "no longer withheld"
+    private static func effect(ofMark key: String, _ value: String?) -> String {
+        guard key.hasPrefix(Suspension.keyPrefix) else { return value == nil ? "no longer inactive" : "deactivated" }
+        return effect(suspendedBy: value?.split(separator: " ").map(String.init) ?? [])
+    }
+
+    private static func effect(of suspension: Suspension) -> String {
+        effect(suspendedBy: suspension.files.keys.sorted(), isWhole: suspension.isWhole)
+    }
+
+    private static func effect(suspendedBy members: [String], isWhole: Bool = true) -> String {
+        guard !members.isEmpty else { return "no longer suspended" }
+        return "\(isWhole ? "" : "partly ")suspended by the file of \(members.joined(separator: ", "))"
     }
 
     /// Nil unless a key is switched, or an account stays although one of its two entries is gone.

@@ -10,6 +10,11 @@ extension StateFiles {
         ports.bareSecret = secrets.bareDigest(ofEntry:_:)
         ports.subject = StateChanges.subject
         ports.canonical = EntryValue.canonical
+        ports.narrows = { state, key, value in
+            SettingKey.name(of: key) == nil
+                ? SuspendedPrincipals.narrows(key, to: value, in: state)
+                : SuspendedSettings.narrows(key, to: value, in: state)
+        }
         return ports
     }
 
@@ -44,6 +49,11 @@ extension StateFiles {
             }
             return input
         }
+    }
+
+    /// Whether a source is a version that another has succeeded.
+    package func isEarlier(_ source: FileSource, in state: CellState) -> Bool {
+        entries(of: source, for: state).map { state.isEarlier($0, as: source) } ?? false
     }
 
     /// The edits that have the effect of inputs and commands, for a leader of 0.5.0.
@@ -122,7 +132,8 @@ extension CellState {
     mutating func noteIdentities(since former: CellState) {
         guard revision != former.revision,
             former.entries.keysDiffering(from: entries).contains(where: {
-                EntryKind.identity.contains($0) || $0.hasPrefix(Self.revokedPrefix) || $0.hasPrefix(Self.withheldPrefix)
+                EntryKind.identity.contains($0) || $0.hasPrefix(Self.revokedPrefix)
+                    || $0.hasPrefix(Suspension.keyPrefix)
             })
         else { return }
         set(EntryKind.identityVersionKey, to: RandomText.make(26, of: RandomText.identifier))

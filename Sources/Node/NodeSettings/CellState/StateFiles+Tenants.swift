@@ -15,13 +15,16 @@ extension StateFiles {
         func marked(_ prefix: String) -> Set<String> {
             Set(state.entries.keys.filter { $0.hasPrefix(prefix) }.map { EntryPath($0).name })
         }
+        let suspended = try SuspendedPrincipals(in: state)
+        let keys: [String] = suspended.accounts.isEmpty ? [] : state.entries.keys.filter(state.isSuspended)
         return TenantBook(
             path: file,
             configuration: configuration,
             declared: try DeclaredEntries.decode(state.entries),
             file: try IdentityFile(entries: state.entries),
             inactive: marked(CellState.inactivePrefix),
-            withheld: marked(CellState.withheldPrefix),
+            suspendedKeys: Set(keys.map(EntryPath.init).filter { $0.kind == "key" }.map(\.name)),
+            suspended: suspended,
             ofIdentityFile: Set(state.entriesOfIdentityFile),
             deletedSecrets: state.deletedSecrets,
             sealing: secrets.identityKey
@@ -68,7 +71,7 @@ extension TenantBook {
             inactive.isEmpty ? [] : Set(declared.flatMap { $0.keys + $0.principals.flatMap(\.keys) }.map(\.id))
         for id in inactive.intersection(ids) { entries[CellState.inactivePrefix + EntryPath.escaped(id)] = "" }
         // Commands only remove these marks, so their values do not matter.
-        for id in withheld { entries[CellState.withheldPrefix + EntryPath.escaped(id)] = "" }
+        for id in suspendedKeys { entries[Suspension.keyPrefix + EntryPath.escaped(id)] = "" }
         return entries.merging(Self.entries(deletedSecrets: deletedSecrets)) { $1 }
     }
 

@@ -26,14 +26,17 @@ package struct StateFiles: Sendable {
     private(set) var first: FirstFiles
     var ring: KnownRing
     private var isRead: Bool = false
-    private let environment: [String: String]
+    private let startEnvironment: [String: String]
+    private var environment: [String: String] { EnvironmentFile(beside: file).merged(with: startEnvironment) }
 
     package var queue: CommandQueue { CommandQueue(in: configuration.dataDirectory) }
 
     package init(_ loaded: LoadedConfiguration) throws {
-        (configuration, file, environment) = (loaded.configuration, loaded.file, loaded.environment)
+        configuration = loaded.configuration
+        file = loaded.file
+        startEnvironment = loaded.environment
         tree = loaded.tree
-        secrets.readKeys(of: configuration, environment: environment)
+        secrets.readKeys(of: configuration, environment: loaded.environment)
         entries = try DeclaredEntries.encode(secrets.learn(configuration))
         entries.merge(SharedSettings.entries(of: loaded.tree, former: [:]) { _ in true }) { $1 }
         first = FirstFiles(configuration, entries: entries)
@@ -64,7 +67,8 @@ package struct StateFiles: Sendable {
     /// Changes whenever one of the main files does.
     package var fingerprint: [Int] {
         let identities = configuration.identities
-        return [file, identities?.file, identities?.sealingKeyFile, configuration.cluster?.gossip?.keyRing]
+        let variables: String = EnvironmentFile(beside: file).path
+        return [file, variables, identities?.file, identities?.sealingKeyFile, configuration.cluster?.gossip?.keyRing]
             .flatMap { path -> [Int] in
                 var status = stat()
                 guard let path, stat(path, &status) == 0 else { return [0] }

@@ -67,7 +67,7 @@ package struct StateMerge {
             by: "the files of most members"
         )
         if state.revision != edited.revision {
-            needsHandOver = !SharedSettings.needingRestart(from: edited.entries, to: state.entries).isEmpty
+            needsHandOver = !SharedSettings.needingRestart(from: edited, to: state).isEmpty
         }
         state.noteDeclarations(context.submissions.compactMap(\.declarations))
         if submission.dropsUnusedLists, context.submissions.count == context.members.count {
@@ -173,6 +173,7 @@ package struct StateMerge {
         let errors: [String: String] = state.errors(in: edits, fromFile: false, ports)
         verdict.invalid.merge(errors) { $1 }
         verdict.stale += state.apply(edits.filter { errors[$0.key] == nil })
+        state.removeDependents(since: former)
         state.noteAsDeclared(since: former, ports)
         state.settleSecrets(since: former, spared: former.continuedSecrets(in: edits, ports), ports)
         state.recordIdentities(since: former, by: author, at: context.time, ports)

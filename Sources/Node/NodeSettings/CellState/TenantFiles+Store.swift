@@ -10,7 +10,11 @@ extension TenantFiles {
     package var hasPendingCommands: Bool { get throws { try !CommandQueue(in: configuration.dataDirectory).isEmpty } }
 
     /// Queues a command. The node runs it before it serves, or with its next reload.
-    package func edit<Value>(_ change: (inout TenantBook) throws -> Value) throws -> Value {
+    ///
+    /// After a crash, the store's latest changes are only in its log. So the command sets all that `named` names, whatever it sees.
+    package func edit<Value>(insistingOn named: IdentityChange? = nil, _ change: (inout TenantBook) throws -> Value)
+        throws -> Value
+    {
         var outcome: Value?
         try CommandQueue(in: configuration.dataDirectory).add(ownerOf: ownedFile) {
             let (files, state) = try nextState()
@@ -21,7 +25,9 @@ extension TenantFiles {
                 change
             )
             outcome = draft.outcome
-            return draft.command.changes.isEmpty ? nil : draft.command
+            var command: IdentityCommand = draft.command
+            if let named { command.insist(on: named, in: draft.state) }
+            return command.changes.isEmpty ? nil : command
         }
         guard let outcome else { preconditionFailure("the queue has made the command") }
         return outcome

@@ -15,8 +15,9 @@ package struct LoadedConfiguration: Sendable {
     package init(
         _ file: String,
         contents: [String: [UInt8]] = [:],
-        environment: [String: String] = ProcessInfo.processInfo.environment
+        environment own: [String: String] = ProcessInfo.processInfo.environment
     ) throws {
+        let environment: [String: String] = EnvironmentFile(beside: file).merged(with: own)
         (self.file, self.environment) = (file, environment)
         snapshot = FileSnapshot(contents)
         (configuration, tree) = try FileSnapshot.$current.withValue(snapshot) {

@@ -24,7 +24,7 @@ struct CellAccounts: Sendable {
         }
         declared = try DeclaredEntries.decode(entries).replacingSecrets { key in
             guard !deleted.contains(key.secret), !isMarked(CellState.inactivePrefix, key),
-                !isMarked(CellState.withheldPrefix, key)
+                !isMarked(Suspension.keyPrefix, key)
             else { return nil }
             let secret: String? = secrets.secret(digest: key.secret, in: entries)
             if secret == nil {
@@ -40,10 +40,11 @@ struct CellAccounts: Sendable {
             try decodeIdentities(entries, secrets)
             identities = identities.replacingSecrets { key in
                 let isDeleted: Bool = !deleted.isEmpty && deleted.contains(MemberSecrets.digest(of: key))
-                return isDeleted || isMarked(CellState.withheldPrefix, key) ? nil : key.secret
+                return isDeleted || isMarked(Suspension.keyPrefix, key) ? nil : key.secret
             }
         }
         join()
+        try SuspendedPrincipals(in: state).apply(to: &all)
     }
 
     func apply(to node: inout NodeConfiguration) {

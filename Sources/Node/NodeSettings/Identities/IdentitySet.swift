@@ -2,6 +2,7 @@ import AccessPolicy
 import Accounting
 import Authorization
 import EventModel
+import Replication
 
 /// The accounts, principals and access keys of a cell or of an identity file, without those of IAM.
 ///
@@ -33,18 +34,19 @@ package struct IdentitySet: Equatable, Sendable {
     /// The IDs of the keys in ``declared`` that are deactivated.
     var inactive: Set<String> = []
 
-    /// The IDs of the keys that do not work, because a file lacks their account.
-    var withheld: Set<String> = []
+    /// The IDs of the keys that do not work, because a file has suspended them or their user.
+    var suspendedKeys: Set<String> = []
+    var suspended = SuspendedPrincipals()
     /// The keys of the entries in ``file`` that the identity file owns; nil if it is that file.
     var ofIdentityFile: Set<String>?
 
     package init(_ file: IdentityFile) { self.file = file }
 
     private func works(_ key: NodeConfiguration.Key) -> Bool {
-        !inactive.contains(key.id) && !withheld.contains(key.id)
+        !inactive.contains(key.id) && !suspendedKeys.contains(key.id)
     }
 
-    private func works(_ key: IdentityFile.Key) -> Bool { key.active && !withheld.contains(key.id) }
+    private func works(_ key: IdentityFile.Key) -> Bool { key.active && !suspendedKeys.contains(key.id) }
 
     package func contains(_ account: AccountID) -> Bool {
         let id: String = account.description
@@ -128,7 +130,8 @@ package struct IdentitySet: Equatable, Sendable {
             found.append(
                 Principal(
                     account: account,
-                    declaration: declaration,
+                    declaration: suspended.limit(of: declaration.kind, named: declaration.name, in: account)?.inForce
+                        ?? declaration,
                     isConfigured: entry == nil,
                     isOfIdentityFile: entry.map { ofIdentityFile?.contains($0) ?? true } ?? false,
                     keyCount: keys
@@ -169,6 +172,9 @@ package struct IdentitySet: Equatable, Sendable {
         case .putPrincipal(let subject, let fields):
             try put(subject, fields)
             outcome = IdentityOutcome(account: subject.account, isChanged: false)
+            if let limit = limit(of: subject) {
+                outcome.warnings = ["What this grants may not be in force while \(limit.cause)."]
+            }
         case .removePrincipal(let subject):
             try remove(subject)
             outcome = IdentityOutcome(account: subject.account, isChanged: false)
@@ -254,6 +260,15 @@ extension IdentitySet {
         }
     }
 
+    private func limit(of subject: IdentityFile.Subject) -> SuspendedPrincipals.Limit? {
+        subject.principal.flatMap { suspended.limit(of: $0.kind, named: $0.name, in: subject.account) }
+    }
+
+    private func requireNoSuspension(of subject: IdentityFile.Subject) throws {
+        guard let limit = limit(of: subject), limit.suspension.isWhole else { return }
+        throw Failure(description: "no key works while \(limit.cause): reload the newest file there")
+    }
+
     private mutating func put(_ subject: IdentityFile.Subject, _ fields: IdentityChange.PrincipalFields) throws {
         try require(subject.account)
         guard let wanted = subject.principal else { throw Failure(description: "the root has no policies or tags") }
@@ -292,6 +307,7 @@ extension IdentitySet {
         -> TenantFiles.FirstKey
     {
         try require(subject.account)
+        try requireNoSuspension(of: subject)
         makeEntry(of: subject.account)
         if let wanted = subject.principal, has(subject), stored(subject) == nil {
             let holder = PrincipalDeclaration(kind: wanted.kind, name: wanted.name, path: wanted.path)
@@ -314,7 +330,10 @@ extension IdentitySet {
         guard let account = found.first?.account else {
             throw Failure(description: "there is no access key \(id)", kind: .noTenant)
         }
-        if action == .activate { withheld.remove(id) }
+        if action == .activate {
+            for key in found { try requireNoSuspension(of: IdentityFile.Subject(key.owner)) }
+            suspendedKeys.remove(id)
+        }
         if found.contains(where: { $0.created != nil }) {
             if action == .delete {
                 try file.changeKey(id) { _ in nil }

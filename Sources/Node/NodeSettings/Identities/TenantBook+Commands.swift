@@ -27,7 +27,8 @@ extension TenantBook {
             var set: IdentitySet = IdentitySet(file)
             set.declared = declared
             set.inactive = inactive
-            set.withheld = withheld
+            set.suspendedKeys = suspendedKeys
+            set.suspended = suspended
             set.ofIdentityFile = ofIdentityFile
             return set
         }
@@ -35,7 +36,7 @@ extension TenantBook {
             file = newValue.file
             declared = newValue.declared
             inactive = newValue.inactive
-            withheld = newValue.withheld
+            suspendedKeys = newValue.suspendedKeys
         }
     }
 

@@ -48,10 +48,11 @@ extension TenantBook {
                     + "`busbar key create`, remove it from the configuration, and make its users and roles again"
             )
         }
-        guard
-            withheld.isEmpty || !identities.keys.contains(where: { $0.account == account && withheld.contains($0.id) })
-        else {
-            throw Failure(description: "account \(account) is missing from the identity file: add it again, and reload")
+        guard !suspended.accounts.contains(account.description) else {
+            throw Failure(
+                description: "a file has suspended some access of account \(account): reload the newest identity file, "
+                    + "or confirm the present one with \(ReloadRefusal.confirmation)"
+            )
         }
         _ = try removable(account)
         _ = try sealingKey()

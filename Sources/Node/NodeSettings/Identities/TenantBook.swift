@@ -15,8 +15,9 @@ package struct TenantBook: Sendable {
     package var file: IdentityFile
     /// The IDs of the keys in ``declared`` that a command has deactivated.
     package var inactive: Set<String> = []
-    /// The IDs of the keys that do not work, because a file lacks their account.
-    package var withheld: Set<String> = []
+    /// The IDs of the keys that do not work, because a file has suspended them or their user.
+    package var suspendedKeys: Set<String> = []
+    var suspended = SuspendedPrincipals()
     /// The keys of the entries in ``file`` that the identity file owns.
     var ofIdentityFile: Set<String> = []
     /// The digests of deleted secrets, by account. They can only be added.

@@ -97,16 +97,7 @@ package struct TenantFiles {
     /// The variables of a command, and those that systemd gives to the node from the file `NAME.env` beside `NAME.yaml`. The
     /// command's own ones win.
     package static func environment(_ own: [String: String], beside path: String) -> [String: String] {
-        let file = URL(fileURLWithPath: path).deletingPathExtension().appendingPathExtension("env")
-        var found: [String: String] = [:]
-        for line in ((try? TextFile.read(file.path)) ?? "").split(separator: "\n") {
-            guard !line.hasPrefix("#"), let sign = line.firstIndex(of: "=") else { continue }
-            let value = line[line.index(after: sign)...].trimmingCharacters(in: .whitespaces)
-            let isQuoted = value.count > 1 && value.hasPrefix("\"") && value.hasSuffix("\"")
-            found[line[..<sign].trimmingCharacters(in: .whitespaces)] =
-                isQuoted ? String(value.dropFirst().dropLast()) : value
-        }
-        return found.merging(own) { $1 }
+        EnvironmentFile(beside: path).merged(with: own)
     }
 
     /// The certificate for other nodes; nil for a node without `peers`.
@@ -171,7 +162,7 @@ package struct TenantFiles {
             try makeFiles()
         }
         if case .createKey = change { try makeFiles() }
-        return try edit { try $0.apply(change) { _ in true } }
+        return try edit(insistingOn: change) { try $0.apply(change) { _ in true } }
     }
 
     /// A second copy of an account would get its calls and events, but has none of its resources.

@@ -22,6 +22,9 @@ struct SettingsMemory: Sendable {
     /// The settings of the file, without the edits that are held back.
     var settings: [Setting] { SettingKey.settings(in: entries) }
 
+    /// The rows of the settings that an earlier version of the file has suspended.
+    var suspensions: [String: String] { entries.filter { $0.key.hasPrefix(Suspension.prefix) } }
+
     /// Takes the edits of the file.
     ///
     /// - Parameters:
@@ -41,7 +44,9 @@ struct SettingsMemory: Sendable {
         }
         guard var input = found else { return [:] }
         input.changes = input.changes.filter { !held.contains($0.key) }
-        let refusals: [String: String] = state.take([input], by: "", at: .zero, IdentityPorts(secret: { _, _ in "" }))
+        var ports = IdentityPorts { _, _ in "" }
+        ports.narrows = { SuspendedSettings.narrows($1, to: $2, in: $0) }
+        let refusals: [String: String] = state.take([input], by: "", at: .zero, ports)
         entries = state.entries.filter { $0.key != SettingChange.key }
         return refusals
     }

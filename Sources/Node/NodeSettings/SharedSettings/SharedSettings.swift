@@ -13,8 +13,11 @@ package enum SharedSettings {
     package static func covers(_ place: String) -> Bool { (SettingDeclaration.of(place)?.scope ?? .node) != .node }
 
     /// The settings that differ between two states, and that a leader reads only when it takes over.
-    package static func needingRestart(from former: [String: String], to next: [String: String]) -> [String] {
-        EntryKind.setting.entries(in: former).keysDiffering(from: EntryKind.setting.entries(in: next))
+    package static func needingRestart(from former: CellState, to next: CellState) -> [String] {
+        let inForce: (CellState) -> [String: String] = {
+            EntryKind.setting.entries(in: SuspendedSettings.entries(of: $0))
+        }
+        return inForce(former).keysDiffering(from: inForce(next))
             .map { EntryPath($0).name }.filter { (SettingDeclaration.of($0)?.reload ?? .restart) == .restart }
     }
 

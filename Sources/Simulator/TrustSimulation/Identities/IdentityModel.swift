@@ -21,10 +21,6 @@ enum IdentityEntry {
         return ports
     }
 
-    static func withholding(of key: String) -> String {
-        CellState.withheldPrefix + (key.split(separator: "/").last ?? "")
-    }
-
     static func numbers(in account: String) -> (other: Int, quota: Int) {
         let numbers: [Int] = account.split { !$0.isNumber }.compactMap { Int($0) }
         return (numbers[0], numbers[1])
@@ -74,6 +70,12 @@ struct IdentityCell {
                 !entry.value.hasPrefix(#"{"active":false"#) && state.entries[IdentityEntry.mark(of: entry.key)] == nil
             found[bare] = isActive || found[bare] == true
         }
+    }
+
+    /// The members whose files have suspended an access key.
+    func suspenders(of key: String) -> [String] {
+        let row: String = Suspension.keyPrefix + (key.split(separator: "/").last ?? "")
+        return (state.entries[row] ?? "").split(separator: " ").map(String.init)
     }
 
     func inputs(of member: Int, _ intents: [FileSource: FileInput.Intent]) -> [FileInput] {

@@ -138,11 +138,21 @@ extension IdentityRun {
         let before: [String: String] = cells[cell].identities
         let inputs: [FileInput] = cells[cell].inputs(of: member, intents)
         let ports: IdentityPorts = ports(of: cell)
+        let stale: [FileSource] = FileSource.allCases.filter { source in
+            intents[source] == .apply
+                && cells[cell].state.isEarlier(source.entries(in: cells[cell].members[member].file), as: source)
+        }
         let refusals: [String: String] = cells[cell].state.take(inputs, by: "a file", at: .zero, ports)
+        for source in stale where source.entries(in: before) != source.entries(in: cells[cell].identities) {
+            violations.append("an earlier file has changed the accounts")
+        }
         if refusals.values.contains(where: { $0.contains("earlier") }) { figures["earlier files", default: 0] += 1 }
         if refusals.values.contains(where: { $0.contains("was deleted") }) { figures["dead secrets", default: 0] += 1 }
         if refusals.values.contains(where: { $0.contains("another key") }) {
             figures["reused secrets", default: 0] += 1
+        }
+        if let breach = refusals.values.filter({ $0.contains("although nothing asks") }).min() {
+            violations.append(breach)
         }
         for (source, intent) in intents.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
             checkReload(of: source, intent, member: member, cell: cell, before: source.entries(in: before), refusals)
@@ -177,19 +187,23 @@ extension IdentityRun {
             let isOwn: Bool = IdentityEntry.lineage(of: key).contains {
                 member.declared.contains($0) && file[$0] == nil
             }
-            if after[key] == nil, ledger.made.contains(key) || file[key] != nil || !isOwn && intent != .overwrite {
+            // A user takes along the keys that commands have given it.
+            let isOfLeavingUser: Bool = IdentityEntry.lineage(of: key).dropFirst().dropLast().contains {
+                file[$0] == nil && member.declared.contains($0)
+            }
+            let isMade: Bool = ledger.made.contains(key) && !isOfLeavingUser
+            if after[key] == nil, isMade || file[key] != nil || !isOwn && intent != .overwrite {
                 violations.append("\(key) has vanished with a reload")
             }
             if after[key] != nil, file[key] == nil { violations.append("\(key) comes from no file") }
         }
-        for (key, secret) in member.live.sorted(by: <) where source.contains(key) && file[key] == nil && !isBlank {
-            let isWithheld: Bool =
-                file[IdentityEntry.lineage(of: key).last ?? key] == nil
-                && cells[cell].state.entries[IdentityEntry.withholding(of: key)] != nil
-            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret, !isWithheld {
+        for (key, secret) in member.live.sorted(by: <)
+        where source.contains(key) && file[key].map({ IdentityEntry.secret(key, $0) }) != secret {
+            let isSuspended: Bool = cells[cell].suspenders(of: key).contains(member.name)
+            if after[key].map({ IdentityEntry.secret(key, $0) }) == secret, !isSuspended {
                 violations.append("the removal of \(key) is lost")
             }
-            figures[isWithheld ? "withheld keys" : "removed keys", default: 0] += 1
+            figures[isSuspended ? "suspended keys" : "removed keys", default: 0] += 1
         }
         for (key, value) in file.sorted(by: <)
         where !known.contains(key) && after[key] == nil && refusals[key] == nil {
@@ -199,8 +213,8 @@ extension IdentityRun {
         member.live = member.live.filter { !source.contains($0.key) }
         for (key, value) in file where IdentityEntry.isKey(key) && after[key] == value && refusals[key] == nil {
             member.live[key] = IdentityEntry.secret(key, value)
-            if cells[cell].state.entries[IdentityEntry.withholding(of: key)] == member.name {
-                violations.append("\(key) is withheld, although the file has it again")
+            if cells[cell].suspenders(of: key).contains(member.name) {
+                violations.append("\(key) is suspended, although the file has it again")
             }
         }
     }
@@ -279,8 +293,7 @@ extension IdentityRun {
             return
         }
         let entries: [String: String] = cells[cell].identities.filter { IdentityEntry.account(of: $0.key) == account }
-        let marks: [String] = entries.keys.map(IdentityEntry.withholding(of:))
-        guard marks.allSatisfy({ cells[cell].state.entries[$0] == nil }) else { return }
+        guard !entries.keys.contains(where: cells[cell].state.isSuspended) else { return }
         let secrets: [String: Bool] = cells[cell].secrets
         var arriving: [String: String] = [:]
         // In the other cell, a command has made all of it.
