@@ -101,7 +101,10 @@ private struct GrantScene {
 }
 
 @Suite struct GrantEditTests {
-    private let (b, c, d, organization) = (GrantScene.b, GrantScene.c, GrantScene.d, GrantScene.organization)
+    private let b = GrantScene.b
+    private let c = GrantScene.c
+    private let d = GrantScene.d
+    private let organization = GrantScene.organization
     /// Names as people write them, with the fields that they mean.
     private static let meanings: [(name: String, fields: Set<String>)] = [
         ("email", ["email"]), ("$.detail.email", ["email"]), ("detail.token", ["token"]),
