@@ -42,7 +42,8 @@ enum StringKeyTable {
         "HTTPTargets": ["regions", "repeats", "seen", "services", "waiting"],
         "Health": ["holders", "listeners"],
         "IAM": [
-            "NamedPolicy", "arns", "attachedPolicies", "formerNames", "found", "groups", "ids", "inlinePolicies",
+            "NamedPolicy", "arns", "attachedPolicies", "excluded", "formerNames", "found", "groups", "ids",
+            "inlinePolicies",
             "keys", "openKeys", "principalIDs", "referrers", "textMap",
         ],
         "InspectionAPI": ["readableSchedules", "seen"],

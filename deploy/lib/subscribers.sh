@@ -1,8 +1,6 @@
 # shellcheck shell=bash
 # A retained bus has two subscribers: one joins late and reads the past, and the other pauses and rewinds while the first goes
 # on. Sourced by deploy/run, after common.sh and demonstration.sh.
-#
-# This has a temporary node: a subscription creates a role, which would end the placeholder roles that the quickstart uses.
 
 # Writes the configuration of a node with three accounts into $place, and their profiles.
 prepare_subscribers() {

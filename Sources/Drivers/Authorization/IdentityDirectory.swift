@@ -86,6 +86,7 @@ public struct IdentityDirectory: Sendable {
         var rootKeyIDs: [String]
         /// In the order of their lower-case names.
         var principals: [PrincipalDeclaration.Kind: [PrincipalDeclaration]]
+        var names: [PrincipalKey]
     }
 
     /// The policies that cannot be read, one line each. All requests of their principals are refused.
@@ -146,6 +147,9 @@ public struct IdentityDirectory: Sendable {
         return matches.first { $0.name == name } ?? matches.first
     }
 
+    /// The names of an account's users and roles; nil if the configuration does not declare the account.
+    package func names(of account: AccountID) -> [PrincipalKey]? { accounts[account]?.names }
+
     /// Whether the configuration declares the account.
     package func declares(_ account: AccountID) -> Bool { accounts[account] != nil }
 
@@ -178,7 +182,8 @@ public struct IdentityDirectory: Sendable {
             rootKeyIDs: declaration.accessKeyIDs,
             principals: Dictionary(grouping: declaration.principals, by: \.kind).mapValues { principals in
                 principals.map { ($0.name.lowercased(), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
-            }
+            },
+            names: declaration.principals.map { PrincipalKey($0.kind, named: $0.name) }
         )
         for principal in declaration.principals {
             var own = attributes

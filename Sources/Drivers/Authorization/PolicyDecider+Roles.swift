@@ -121,7 +121,9 @@ extension PolicyDecider {
     package func decideOwnPolicies(of subject: AccessRequest.Subject, _ asked: TrustRequest, work: WorkBudget)
         -> AccessVerdict
     {
-        decide(asked.request(by: subject, on: resource(asked.role, of: subject.account, for: subject)), work: work)
+        let role: PolicyResource = resource(asked.role, of: subject.account, for: subject)
+        let own: AccessVerdict = decide(asked.request(by: subject, on: role), work: work)
+        return own.isAllowed ? verdict(allowing: subject, toAssume: asked.role) : own
     }
 
     /// Decides an action of STS by the role's trust policy and the caller's policies. A refusal does not reveal whether the role
@@ -132,7 +134,8 @@ extension PolicyDecider {
         if case .ask(let question, let policies) = trustQuestion(caller, asked, work),
             PolicyEvaluator.decide(question, under: policies).isAllowed
         {
-            return .allowed
+            guard case .local(let subject) = caller else { return .allowed }
+            return verdict(allowing: subject, toAssume: role)
         }
         if work.isExhausted { return .denied(WorkBudget.excess("Checking the policies for \(action)") + ".") }
         switch caller {

@@ -53,6 +53,7 @@ public final class PolicyDecider: AccessDecider {
     var isSupposing: Bool = false
     /// The accounts whose data this cell keeps without hosting them, with the organization that each had last.
     var removedAccounts: [AccountID: AccountPlace] = [:]
+    package var namesakes = Namesakes()
     /// Whether another cell is known to host an account.
     package var isHostedElsewhere: (AccountID) -> Bool = { _ in false }
     /// Finds the ARN of the bus that a subscriber of this cell reads, by the subscriber's ARN.
@@ -101,9 +102,8 @@ public final class PolicyDecider: AccessDecider {
     public func decide(_ request: AccessRequest, work: WorkBudget) -> AccessVerdict {
         let verdict: AccessVerdict = decideByPolicies(request, work: work)
         // Only a caller whom the policies allow learns of a removal.
-        guard !removedAccounts.isEmpty, verdict.isAllowed, let text = removalRefusal(of: request) else {
-            return verdict
-        }
+        guard !removedAccounts.isEmpty || !namesakes.isEmpty, verdict.isAllowed, let text = postponement(of: request)
+        else { return verdict }
         return .denied(text)
     }
 
@@ -185,7 +185,7 @@ public final class PolicyDecider: AccessDecider {
             if let text = undecidedText(of: request, question, reasons.decision, under: policies) {
                 return AccessExplanation(verdict: .denied(text), lines: ["undecided: \(text)"])
             }
-            if reasons.decision.isAllowed, let text = removalRefusal(of: request) {
+            if reasons.decision.isAllowed, let text = postponement(of: request) {
                 return AccessExplanation(verdict: .denied(text), lines: ["undecided: \(text)"])
             }
             var explanation = AccessExplanation(reasons, of: question)

@@ -33,6 +33,15 @@ package enum UniqueID {
         prefix + String(decoding: bytes.map { alphabet[Int($0 & 31)] }, as: UTF8.self)
     }
 
+    /// Whether a text has the form of the id of a user or role.
+    package static func isOfPrincipal(_ id: String) -> Bool {
+        id.utf8.count == 21 && id.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) }
+            && ["AIDA", "AROA"].contains(where: id.hasPrefix)
+    }
+
+    /// Whether an id is ``derived(prefix:from:)``, so that it cannot tell a principal from its namesake.
+    package static func isDerived(_ id: String) -> Bool { id.utf8.dropFirst(4).first == UInt8(ascii: "0") }
+
     /// A stable id for an entity that has no stored one. Its `0` distinguishes it from every random id.
     package static func derived(prefix: String, from arn: String) -> String {
         // FNV-1a

@@ -2,6 +2,7 @@ import ServiceKit
 
 extension StoredTable {
     package static let ofIAM: [StoredTable] = [
+        StoredTable(FormerName.self),
         StoredTable(IAMAccessKey.self),
         StoredTable(IAMIdentity.self),
         StoredTable(ManagedPolicy.self),

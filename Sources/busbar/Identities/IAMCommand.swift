@@ -38,7 +38,9 @@ struct IAMCommand: AsyncParsableCommand {
                 }
             }
             guard let placeholders = response.placeholderRoles.array else {
-                return print("The account has never had a role, so it can use any role ARN as a placeholder.")
+                return print(
+                    "The account has not created its first role, so any role name that it has never had is a placeholder."
+                )
             }
             for arn in placeholders.compactMap(\.string) { print("\(arn) (placeholder)") }
         }

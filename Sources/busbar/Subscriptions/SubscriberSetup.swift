@@ -51,7 +51,6 @@ struct SubscriberSetup {
         if let present { try checkChange(of: present) }
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
-        if local.role == nil { try role.warnIfFirst() }
         let arn: JSONValue?
         do { arn = try apply() } catch let failure as CallFailure { throw explained(failure) }
         if present != nil, source.start != nil {

@@ -2,27 +2,13 @@ import EventModel
 import SansIO
 import StackCalls
 
-/// The role with which a subscription delivers.
+/// The role with which a subscription delivers. Its description tells the node not to count it as the first role of its account.
 struct SubscriptionRole {
     static let policyName: JSONValue = "subscription"
 
     let parts: any SubscriptionResources
 
     private var home: SubscriptionCalls { parts.home }
-
-    func warnIfFirst() throws(CallFailure) {
-        var certainty: String = "is"
-        do {
-            guard try home.list(.iam, "ListRoles", ["MaxItems": 1], "Roles").isEmpty else { return }
-        } catch {
-            guard error.kind == .denied else { throw error }
-            certainty = "may be"
-        }
-        home.warn(
-            "\(parts.localName) \(certainty) the first role of account \(home.account). After that, new targets, schedules, "
-                + "pipes and functions need roles that exist. Placeholder roles that are in use keep working."
-        )
-    }
 
     /// Returns the statements that the role now has. It keeps the former ones, which a former target needs until it is replaced.
     func put(_ present: JSONObject?, adding grants: [JSONValue], usedIf condition: JSONObject) throws -> [JSONValue] {

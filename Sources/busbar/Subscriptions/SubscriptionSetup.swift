@@ -33,7 +33,6 @@ struct SubscriptionSetup {
         let wanted = Wanted(pattern: try pattern(replacing: outer), receiver: receiver, letters: letters)
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
-        if local.role == nil { try role.warnIfFirst() }
         let receiverARN: JSONValue?
         do { receiverARN = try apply(wanted, outer, local) } catch let failure as CallFailure {
             throw AdvisedFailure(

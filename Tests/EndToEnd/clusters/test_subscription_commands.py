@@ -110,13 +110,14 @@ def test_both_steps_are_previewed_repeated_and_undone_between_cells(cluster):
     assert calls(command(owner, *remedy)) == []
 
     preview = create(team, "all", "--queue", "all", "--dry-run")
-    assert "is the first role" in preview
+    assert "first role" not in preview
     assert inventory(team) == set() and owner("ListSubscribers", bus="central")["rules"] == []
     assert calls(create(team, "all", "--queue", "all")) == calls(preview)
     assert calls(preview)[-1] == "events:PutTargets" and CENTRAL in preview.splitlines()[len(calls(preview)) - 1]
     assert calls(create(team, "all", "--queue", "all")) == ["events:PutTargets"]
     assert grants(team, "all") == [bus_arn(A, "subscription-all"), queue_arn(A, "all")]
 
+    assert team.node.get(f"/iam/{A}")["placeholderRoles"] == "any"
     assert "first role" not in create(team, "paid", "--queue", "paid.fifo", pattern='{"detail-type": ["paid"]}')
     placed, paid = owner.put("shop", "placed", bus="central"), owner.put("shop", "paid", bus="central")
     assert {arrived(team, "all"), arrived(team, "all")} == {placed, paid}
@@ -406,9 +407,7 @@ def test_chromium_makes_the_same_steps_as_the_commands(webhook):
     look("new-subscription")
     browser.click("Close")
     fill_in()
-    browser.click("Save subscription")
-    browser.see("first role")
-    finish("Continue")
+    finish("Save subscription")
     browser.see("Running")
     look("subscriptions")
     assert owner.put("shop", bus="central") == arrived(team, "orders")

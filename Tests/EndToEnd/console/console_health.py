@@ -197,13 +197,14 @@ finish("Close")
 until("they arrive", lambda: {event["id"] for event in webhook.events("/carrier")} == set(orders), 60)
 equal(browser.errors, [])
 
-part("notices need no first role")
+part("the role of notices is no first role")
 browser.go("health")
 browser.click("Send notices to a webhook")
 browser.type(url=f"{webhook.url}/notices", connection="partners")
 finish("Send notices")
 browser.see(f"{webhook.url}/notices")
-equal(a.client("iam").list_roles()["Roles"], [])
+equal([role["RoleName"] for role in a.client("iam").list_roles()["Roles"]], [f"busbar-notices-{a.client('events').meta.region_name}"])
+equal(a.node.get(f"/iam/{A}")["placeholderRoles"], "any")
 
 part("a node without the records, or a caller who may not read them, gets unknown")
 browser.evaluate("""void (window.fetch = (send => async (url, options) =>

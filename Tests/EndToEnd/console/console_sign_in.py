@@ -94,7 +94,8 @@ issuers = [{"url": f"https://{HOST}", "authorities": str(authority), "allowedNet
 for node in (leader, east):
     busbar(node, "config", "set", "issuers", json.dumps(issuers))
 busbar(leader, "iam", "team", "put", A, "shop", status=64, says="--group or --subject")
-busbar(leader, "iam", "team", "put", A, "shop", "--group", "shop", "--access", "full", says="first role")
+busbar(leader, "iam", "team", "put", A, "shop", "--group", "shop", "--access", "full")
+equal(leader.get(f"/iam/{A}")["placeholderRoles"], "any")
 busbar(east, "iam", "team", "put", B, "billing", "--group", "finance", "--subject", "u-ada")
 equal([team["subjects"] for team in json.loads(busbar(east, "iam", "team", "list", B, "--json"))["teams"]], [["u-ada"]])
 tell_provider("PUT", "/users/u-ada", email="ada@example.com", groups=["staff", "shop"])

@@ -152,10 +152,11 @@ save("Save target")
 equal(targets(), [target])
 browser.click("Edit target")
 browser.choose(role="Create a role for this")
-browser.see("This is the account's first role")
-look("first-role")
+browser.see("which may use only what this form names")
+look("narrow-role")
 save("Save target")
 [role] = a.client("iam").list_roles()["Roles"]
+equal(a.node.get(f"/iam/{a.account}")["placeholderRoles"], "any")
 equal(targets(), [target | {"RoleArn": role["Arn"]}])
 statements = a.client("iam").get_role_policy(RoleName=role["RoleName"], PolicyName="deliver")["PolicyDocument"]["Statement"]
 equal(statements, [{"Effect": "Allow", "Action": "events:InvokeApiDestination", "Resource": target["Arn"]}])

@@ -1,6 +1,8 @@
 import Assembly
 import EventModel
-import IAM
+import ServiceKit
+
+@testable import IAM
 
 extension ServiceFixture {
     /// One row in each of IAM's tables. The evidence is a key whose secret can be decrypted.
@@ -26,5 +28,11 @@ extension ServiceFixture {
             lines.append(String(try client.send("iam", "Action=\(action)").body.split(separator: "<RequestId>")[0]))
         }
         return lines.joined(separator: "\n")
+    }
+
+    static let formerNames = Self(evidence: "user/ann") { client in
+        for action in ["CreateUser", "DeleteUser"] { try client.call("iam", "Action=\(action)&UserName=Ann") }
+    } read: {
+        $0.host.parts.iam.history.table.names(of: $0.account).joined()
     }
 }

@@ -23,7 +23,7 @@ struct ServiceFixture: Sendable {
         "partner-registration": eventSources, "event-source": eventSources, "partner-source": eventSources,
         "kms-key": keys, "kms-alias": keys, "kms-lifecycle": keys, "data-key": keys, "key-pause": keyPauses,
         "iam-identity": iam, "iam-policy": iam, "iam-key": iam, "iam-provider": iam, "iam-placeholders": iam,
-        "usage": usage,
+        "iam-former-name": formerNames, "usage": usage,
         "catalog": catalog, "queues": queues, "schedules": schedules, "deliveries": deliveries, "metrics": metrics,
         "duplicate-window": window, "connection": connections, "api-destination": destinations, "functions": functions,
         "archives": archives, "replays": replays, "note": notes, "session-key": sessionKeys,

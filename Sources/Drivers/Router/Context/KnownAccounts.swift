@@ -7,7 +7,7 @@ import StorePorts
 /// accounts from mistyped ones.
 package final class KnownAccounts {
     private let store: any StorePort
-    private var known: Set<AccountID> = []
+    fileprivate var known: Set<AccountID> = []
     private var unsaved: [AccountID] = []
     private var isSaving: Bool = false
 
@@ -54,6 +54,16 @@ extension RouterContext {
     /// Whether the store has a trace of another cell that hosts an account.
     func remembers(_ account: AccountID) -> Bool {
         knownAccounts.mayContain(account) || edgeRetentions[account] != nil || movedRetentions.names(account)
+    }
+
+    /// The accounts that any cell hosts or has hosted, as far as this one knows. It takes time in proportion to their number.
+    package var accountsOfAllCells: Set<AccountID> {
+        var all: Set<AccountID> = knownAccounts.known.union(catalog.state.accounts)
+        all.formUnion(catalog.state.moving)
+        all.formUnion(accounts.removed)
+        for hosted in (forwarder?.accountsByCell ?? [:]).values { all.formUnion(hosted) }
+        for edge in forwarder?.uplinks.nodes ?? [] { all.formUnion(edge.accounts) }
+        return all
     }
 
     /// Whether any cell hosts an account or has done so, as far as this one knows.

@@ -41,9 +41,10 @@ struct TeamEndpoints {
         var team: Team = Team(name: input.name, provider: console.provider, clientID: console.clientID)
         (team.groups, team.subjects, team.access) = (input.groups ?? [], input.subjects ?? [], access)
         team.sessionSeconds = Int(Int16(clamping: input.sessionHours ?? 1)) * 3_600
-        let isFirst: Bool = node.iam.placeholders.remaining(in: account) == nil
+        let wasOpen: Bool = node.iam.placeholders.remaining(in: account) == nil
         node.iam.put(team, in: account) { [team] result in
             if case .failure(let error) = result { return Self.refuse(error, reply) }
+            let isFirst: Bool = wasOpen && node.iam.placeholders.remaining(in: account) != nil
             reply.send(PutTeamView(team: view(team, account), isFirstRole: isFirst))
         }
     }

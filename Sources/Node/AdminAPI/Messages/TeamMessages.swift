@@ -30,6 +30,6 @@ package struct TeamsView: AdminView {
 
 package struct PutTeamView: AdminView {
     package var team: TeamsView.Team
-    /// Whether the account could use any role ARN as a placeholder until now.
+    /// Whether the team has ended new placeholder roles. That happens only in an account with very many roles of commands.
     package var isFirstRole: Bool
 }

@@ -43,7 +43,13 @@ package struct NodeProcess {
         FileDescriptorLimit.raise()
         let hangUps = file == nil ? nil : await UnixSignalsSequence(trapping: .sighup)
         let keys = StoreKeyCache(configuration, file: file, log: log)
-        let node = try await RunningNode.start(configuration, file: file, keys: keys, log: log)
+        let node = try await RunningNode.start(
+            configuration,
+            file: file,
+            keys: keys,
+            hasAllIdentities: identities != nil && identities?.earlyFailure == nil,
+            log: log
+        )
         let monitoring = Task { await keys.monitor() }
         defer { monitoring.cancel() }
         let (changes, asked) = AsyncStream.makeStream(of: CellChange.self)

@@ -51,6 +51,7 @@ package final class RunningNode: Sendable {
         _ configuration: NodeConfiguration,
         file: String? = nil,
         keys: StoreKeyCache,
+        hasAllIdentities: Bool,
         log: Logger
     ) async throws -> RunningNode {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: LoopRounds())
@@ -60,7 +61,16 @@ package final class RunningNode: Sendable {
         try await keys.unlock(storeIn: configuration.store.directory, log: log)
         let core: NIOLoopBound<NodeCore>
         do {
-            core = try await openCore(configuration, file, certificates, changes: nil, keys: keys, on: eventLoop, log)
+            core = try await openCore(
+                configuration,
+                file,
+                certificates,
+                changes: nil,
+                keys: keys,
+                hasAllIdentities: hasAllIdentities,
+                on: eventLoop,
+                log
+            )
         } catch let error as StoreError where error.code == .corrupt {
             guard (try? StoreDescription(of: configuration.store.directory))?.isFromLaterVersion != true else {
                 throw error
@@ -137,6 +147,7 @@ package final class RunningNode: Sendable {
         changes: (any ChangeLog)?,
         integrity: StoreIntegrity? = nil,
         keys: StoreKeyCache,
+        hasAllIdentities: Bool = true,
         board: CellBoard? = nil,
         history: NIOLoopBound<NodeHistory?>? = nil,
         onStoreFailure: (@Sendable (StoreError) -> Void)? = nil,
@@ -167,6 +178,7 @@ package final class RunningNode: Sendable {
         try await eventLoop.submit { try core.value.openFleet(on: eventLoop) }.get().get()
         try await eventLoop.flatSubmit { core.value.openGuardrails(log: log) }.get()
         try await eventLoop.flatSubmit { core.value.catchUpWithGuardrails() }.get()
+        try await core.recallPrincipals(in: configuration.dataDirectory, hasAllIdentities: hasAllIdentities, log: log)
         let started = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { core.value.start(started) }
         try await started.futureResult.get()

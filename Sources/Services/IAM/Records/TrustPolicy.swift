@@ -1,4 +1,5 @@
 import AccessPolicy
+import Authorization
 import EventModel
 
 /// A trust policy whose users and roles are bound to their ids, so that a new entity of the same name does not match.
@@ -13,6 +14,12 @@ package struct TrustPolicy: Sendable {
     /// For a text that has statements of both policies.
     package func replacingText(_ text: String, alsoBoundAs other: TrustPolicy) -> TrustPolicy {
         TrustPolicy(text: text, principalIDs: principalIDs.merging(other.principalIDs) { own, _ in own })
+    }
+
+    /// The policy without its trust in a name; nil if it stays as it is. A principal that is bound to a random id needs no edit.
+    func applying(_ change: PrincipalChange) -> TrustPolicy? {
+        change.applied(to: text, attachment: .trust) { principalIDs[$0].map(UniqueID.isDerived) == false }
+            .map { TrustPolicy(text: $0, principalIDs: principalIDs) }
     }
 
     /// The text with each bound principal replaced.

@@ -9,6 +9,8 @@ package struct AccountIndex {
         case membership(groupID: String)
         /// The identity is the role of a ``Team``.
         case team
+        /// The identity is a role that counts as the account's first.
+        case placeholderEnd
     }
 
     /// In the order of the lower-case names.
@@ -51,6 +53,7 @@ package struct AccountIndex {
         var all = identity.attachedPolicies.map(Reference.attachment) + identity.groups.map(Reference.membership)
         if let boundary = identity.boundary { all.append(.boundary(policyARN: boundary)) }
         if identity.isTeam { all.append(.team) }
+        if identity.endsPlaceholders { all.append(.placeholderEnd) }
         return all
     }
 }

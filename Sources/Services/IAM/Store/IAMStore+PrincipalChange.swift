@@ -8,22 +8,32 @@ import ServiceKit
 extension IAMStore {
     /// Edits all resource policies of the cell that name a principal. After a failure it can be repeated.
     func updatePolicies(for change: PrincipalChange, completion: @escaping (IAMError?) -> Void) {
-        var affected: [(arn: String, policy: StoredPolicy)] = []
-        let work: WorkBudget = router.context.work(about: AccountID(change.account))
-        router.clock.inPieces(router.storedPolicies[...], for: change.owner, of: 4) { policy in
-            work.charge(PolicyWeight(policy.text).steps)
-            if change.applied(to: policy.text) != nil { affected.append((policy.resourceARN(), policy)) }
-        } then: { [self] in
-            update(affected.sorted { $0.arn < $1.arn }.map(\.policy)[...], for: change, completion: completion)
+        findPolicies(affectedBy: change) { [self] affected in
+            affected[...].forEachInTurn { [self] (policy, next: @escaping (Result<Void, IAMError>) -> Void) in
+                update(policy, for: change) { [self] error in
+                    if let error { return next(.failure(error)) }
+                    router.clock.yield(for: change.owner) { next(.success(())) }
+                }
+            } completion: { result in
+                if case .failure(let error) = result { completion(error) } else { completion(nil) }
+            }
         }
     }
 
-    private func update(
-        _ policies: ArraySlice<StoredPolicy>,
-        for change: PrincipalChange,
-        completion: @escaping (IAMError?) -> Void
-    ) {
-        guard let policy = policies.first else { return completion(nil) }
+    /// Completes with the resource policies of the cell that a change edits, in the order of their resources.
+    func findPolicies(affectedBy change: PrincipalChange, completion: @escaping ([StoredPolicy]) -> Void) {
+        var affected: [(arn: String, policy: StoredPolicy)] = []
+        let work: WorkBudget = router.context.work(about: AccountID(change.account))
+        router.clock.inPieces(router.storedPolicies[...], for: change.owner, of: 4) { policy in
+            guard change.mayAffect(policy.text) else { return }
+            work.charge(PolicyWeight(policy.text).steps)
+            if change.applied(to: policy.text) != nil { affected.append((policy.resourceARN(), policy)) }
+        } then: {
+            completion(affected.sorted { $0.arn < $1.arn }.map(\.policy))
+        }
+    }
+
+    func update(_ policy: StoredPolicy, for change: PrincipalChange, completion: @escaping (IAMError?) -> Void) {
         // Otherwise any account could block the deletion of another's principal with a policy that cannot grow.
         let skip = { [self] (reason: String) in
             router.warn(
@@ -42,7 +52,7 @@ extension IAMStore {
             }
             return text
         }
-        policy.update(edit) { [self] failure in
+        policy.update(edit) { failure in
             switch failure {
             case nil: break
             case .tooLarge(let reason)?: skip(reason)
@@ -50,9 +60,7 @@ extension IAMStore {
                 let error = IAMError(failure)
                 return completion(IAMError(error.code, "A resource policy names this principal. \(error.message)"))
             }
-            router.clock.yield(for: change.owner) { [self] in
-                update(policies.dropFirst(), for: change, completion: completion)
-            }
+            completion(nil)
         }
     }
 

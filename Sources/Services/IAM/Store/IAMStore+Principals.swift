@@ -50,7 +50,7 @@ extension IAMStore: PrincipalStore {
     }
 
     package func acceptsPlaceholder(_ arn: String, in account: AccountID) -> Bool {
-        placeholders.accepts(arn, in: account, hasRoles: indexes[account]?.names[.role]?.isEmpty == false)
+        placeholders.accepts(arn, in: account)
     }
 
     package func tags(ofEntity arn: ARN) -> [Tag] {
@@ -67,6 +67,7 @@ extension IAMStore: PrincipalStore {
 
     package func directoryChanged() {
         keyGeneration += 1
+        for account in router.catalog.state.accounts.sorted() { history.reviewDeclarations(of: account) }
         let affected = indexes.keys.filter { account in
             PrincipalDeclaration.Kind.allCases.contains { !directory.principals($0, of: account).isEmpty }
         }

@@ -3,6 +3,7 @@ import Cluster
 import EventModel
 import PeerProtocol
 import Router
+import ServiceKit
 
 /// The ids of principals of other cells, by ARN. An entry without an id is matched by name.
 package typealias RemoteIDs = [String: String?]
@@ -33,6 +34,26 @@ extension IAMStore {
             guard let current, current.id == id, !isHidden(current, in: owner) else { return id }
             if arn.service == "iam" { arn.resource = current.kind.rawValue + current.path + current.name }
             return arn.description
+        }
+    }
+
+    /// The trust policies of an account that may trust the holder of a name, whoever that is. Their edits spare the principals
+    /// that are bound to a random id.
+    func trustPolicies(of account: AccountID, affectedBy change: PrincipalChange) -> [StoredPolicy] {
+        (indexes[account]?.names[.role] ?? []).compactMap { _, id in
+            let key: ResourceKey = identities.key(id, of: account)
+            guard let role = identities[key], let trust = role.trust, change.mayAffect(trust.text) else { return nil }
+            return StoredPolicy(of: role.arn(in: account), text: trust.text) { [identities] _, completion in
+                guard identities[key]?.trust?.applying(change) != nil else { return completion(nil) }
+                identities.put(key, usesReserve: true) { present throws(ResourceError) in
+                    guard var role = present else { throw .notFound(key) }
+                    role.trust = role.trust?.applying(change) ?? role.trust
+                    return role
+                } completion: { (result: Result<IAMIdentity, ResourceError>) in
+                    guard case .failure(let error) = result, error != .notFound(key) else { return completion(nil) }
+                    completion(error)
+                }
+            }
         }
     }
 
@@ -71,12 +92,8 @@ extension IAMStore {
         forwarder.call(frame, timeout: .seconds(5), isIdempotent: true) { result in
             switch result {
             case .success(let bytes):
-                let isID =
-                    bytes.count == 21 && bytes.allSatisfy { (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) }
                 let id = String(decoding: bytes, as: UTF8.self)
-                completion(
-                    isID && ["AIDA", "AROA"].contains(where: id.hasPrefix) ? .success(id) : .failure(Self.invalid(arn))
-                )
+                completion(UniqueID.isOfPrincipal(id) ? .success(id) : .failure(Self.invalid(arn)))
             case .failure(let failure) where failure.code == .noRoute || failure.code == .unsupported:
                 completion(.success(nil))
             case .failure(let failure):

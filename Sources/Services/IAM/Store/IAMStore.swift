@@ -16,6 +16,7 @@ package final class IAMStore {
     let keys: ResourceTable<IAMAccessKey>
     let providers: ResourceTable<OIDCProvider>
     package let placeholders: PlaceholderRoles
+    let history: NameHistory
     private(set) var indexes: [AccountID: AccountIndex] = [:]
     /// For each account in which a user is being renamed, the changes that wait for that.
     var awaitingRename: [AccountID: [() -> Void]] = [:]
@@ -38,6 +39,9 @@ package final class IAMStore {
         keys = ResourceTable(router.credentialStorage, quota: .max)
         providers = ResourceTable(router.credentialStorage, quota: .max)
         placeholders = PlaceholderRoles(router)
+        history = NameHistory(router)
+        history.store = self
+        placeholders.index = { [weak self] in self?.indexes[$0] }
         identities.onChange = { [decider = router.decider] in decider.invalidate($0.account) }
         policies.onChange = identities.onChange
         placeholders.table.onChange = identities.onChange
@@ -55,7 +59,8 @@ package final class IAMStore {
             if old?.status == .active, new?.status != .active { self.router.decider.noteChange(of: key.account) }
         }
         router.decider.store = self
-        router.durableServices.add(placeholders.table, policies, identities, keys, providers)
+        router.durableServices.add(placeholders.table, policies, identities, keys, providers, history)
+        router.calls.register(ReuseNotice.method) { [self] in ReuseNotice.serve($0, in: self, respond: $1) }
         router.calls.register(Self.lookupMethod) { [self] call, respond in
             let id = principalID(String(decoding: call.body, as: UTF8.self), in: call.account)
             respond(.success(Array((id ?? "").utf8)))
@@ -64,6 +69,12 @@ package final class IAMStore {
             guard router?.encryption.status.phase == .off else { return }
             router?.warn("a credential is sealed with a key that backups contain; set endpoints.sealingKeyFile", [:])
         }
+    }
+
+    /// Call it before the node starts.
+    package func recall(_ earlier: EarlierPrincipals) {
+        for account in earlier.accountsWithRoles { placeholders.end(in: account) }
+        history.resume(from: earlier)
     }
 
     package func isHosted(_ account: AccountID) -> Bool { router.catalog.state.accounts.contains(account) }

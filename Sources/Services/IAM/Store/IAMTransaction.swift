@@ -10,13 +10,16 @@ package final class IAMTransaction {
     private let store: IAMStore
     private let account: AccountID
     fileprivate var writes: [PreparedWrite] = []
-    /// Whether the change creates the account's first role, and must be repeated after a survey of its placeholders.
+    /// Whether the change creates a role while the account may name new placeholders, and must be repeated after a survey of them.
     fileprivate var needsSurvey: Bool = false
     fileprivate var remoteIDs: RemoteIDs = [:]
     /// A principal of another cell. The change is repeated when its id is known.
     fileprivate var unresolved: (arn: String, owner: AccountID)?
     /// Resource policies are edited first, so that no crash leaves a grant to a free name. Then the change is repeated.
     fileprivate var principalChange: PrincipalChange?
+    /// The rows of the names that a user or role gives up, and takes.
+    private var freedName: ResourceKey?
+    private var takenName: ResourceKey?
     /// The policies that the change adds or alters.
     fileprivate var newPolicies: [NamedPolicy] = []
 
@@ -73,6 +76,7 @@ package final class IAMTransaction {
             )
         }
         try write(identity, named: identity.id, to: store.identities)
+        try changeName(from: store.identity(id: identity.id, in: account), to: identity)
         let before = store.identity(id: identity.id, in: account)?.namedPolicies(in: account) ?? []
         note(identity.namedPolicies(in: account), before: before)
         try updatePlaceholders(
@@ -105,25 +109,45 @@ package final class IAMTransaction {
         }
         principalChange = PrincipalChange(identity, to: nil, in: account)
         try write(nil, named: identity.id, to: store.identities)
+        try changeName(from: identity, to: nil)
         try updatePlaceholders(for: identity, replacesPlaceholder: true)
+    }
+
+    private func changeName(from old: IAMIdentity?, to new: IAMIdentity?) throws(IAMError) {
+        func key(_ identity: IAMIdentity?) -> ResourceKey? {
+            guard let identity, let kind = identity.kind.declared else { return nil }
+            return store.history.key(PrincipalKey(kind, named: identity.name), of: account)
+        }
+        guard key(old) != key(new) else { return }
+        freedName = key(old)
+        takenName = key(new)
+        guard let old, let freedName else { return }
+        do { writes += try store.history.writes(freeing: freedName, from: old.id) } catch { throw IAMError(error) }
+    }
+
+    /// Call it when the writes are in force. `resume` runs when the grants to an earlier holder of a new name have ended.
+    fileprivate func settleNames(then resume: @escaping () -> Void) {
+        if let freedName { store.history.noteFreed(freedName) }
+        guard let takenName else { return resume() }
+        store.history.review(takenName)
+        store.history.rounds.afterRound(takenName, resume)
     }
 
     private func updatePlaceholders(for role: IAMIdentity, replacesPlaceholder: Bool) throws(IAMError) {
         guard role.kind == .role else { return }
         let (table, key) = (store.placeholders.table, store.placeholders.key(account))
-        guard var arns = table[key]?.arns ?? store.placeholders.remaining(in: account) else {
+        let isNew: Bool = store.identity(id: role.id, in: account) == nil
+        guard var list = store.placeholders.list(with: role, isNew: isNew, in: account) else {
             needsSurvey = true
             return
         }
         // Only the node knows the placeholders. A stack's rollback or deletion would revoke this one for all who use it.
-        if arns.contains(role.arn(in: account)), store.identity(id: role.id, in: account) == nil,
-            role.tags.contains(where: { $0.key == "busbar:stack" })
-        {
+        if list.arns.contains(role.arn(in: account)), isNew, role.tags.contains(where: { $0.key == "busbar:stack" }) {
             let remedy: String = "Give the stack's role another name, or create this one outside the stack."
             throw IAMError(.alreadyExists, "Role with name \(role.name) is in use as a placeholder. \(remedy)")
         }
-        if replacesPlaceholder { arns.remove(role.arn(in: account)) }
-        if arns.count != table[key]?.arns.count { try write(PlaceholderList(arns: arns), named: key.name, to: table) }
+        if replacesPlaceholder { list.arns.remove(role.arn(in: account)) }
+        if list != table[key] { try write(list, named: key.name, to: table) }
     }
 
     package func newPolicy(name: String, path: String) -> ManagedPolicy {
@@ -317,10 +341,9 @@ extension IAMStore {
             }
             guard transaction.needsSurvey else {
                 return router.credentialStorage.commit(transaction.writes, of: account) { result in
-                    if case .success = result {
-                        for policy in transaction.newPolicies { self.warn(about: policy) }
-                    }
-                    end { completion(result.map { output }.mapError(IAMError.init)) }
+                    if case .failure(let error) = result { return end { completion(.failure(IAMError(error))) } }
+                    for policy in transaction.newPolicies { self.warn(about: policy) }
+                    end { transaction.settleNames { completion(.success(output)) } }
                 }
             }
             end {

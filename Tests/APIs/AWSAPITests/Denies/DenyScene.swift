@@ -145,6 +145,17 @@ final class DenyScene {
         router.decider.directory = IdentityDirectory([declaration])
     }
 
+    /// Declares these users alone, as if the account had never had a role.
+    func usePlaceholders(users: [PrincipalDeclaration] = []) {
+        var declaration = AccountDeclaration(account: api.accounts[0])
+        declaration.principals = users
+        router.decider.directory = IdentityDirectory(users.isEmpty ? [] : [declaration])
+        router.durableServices["iam-placeholders"]?.remove(api.accounts[0]) {
+            #expect(throws: Never.self, performing: $0.get)
+        }
+        api.shard.advance(by: .milliseconds(20))
+    }
+
     /// All operations that a node serves, by `service:Operation`.
     private(set) lazy var operations = Dictionary(
         uniqueKeysWithValues: api.front.services.all.map(\.model).flatMap { model in

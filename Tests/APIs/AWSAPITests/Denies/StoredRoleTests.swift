@@ -123,7 +123,7 @@ import Testing
     }
 
     @Test func anIAMUserCannotMapAQueueWithAPlaceholderRole() {
-        scene.router.decider.directory = IdentityDirectory()
+        scene.usePlaceholders()
         let role = "'Role':'arn:aws:iam::\(DenyScene.account):role/none'"
         scene.root("lambda:UpdateFunctionConfiguration", "'FunctionName':'deployed',\(role)")
         scene.root("iam:CreateUser", "'UserName':'alice'")

@@ -14,7 +14,7 @@ import Testing
     /// Gives the function a placeholder role, and makes alice an IAM user.
     private func usePlaceholder(denying action: String, on resource: String = "*", allowing allowed: String = "logs:*")
     {
-        scene.router.decider.directory = IdentityDirectory()
+        scene.usePlaceholders()
         scene.root(update, "'FunctionName':'deployed',\(placeholder)")
         scene.root("iam:CreateUser", "'UserName':'alice'")
         let policy: String = DenyScene.quotedPolicy(
@@ -75,9 +75,7 @@ import Testing
         #expect(scene.error(update, repointing) == "")
         var user: PrincipalDeclaration = PrincipalDeclaration(kind: .user, name: "alice")
         user.policies = ["{'Version':'2012-10-17','Statement':[\(statements)]}".replacing("'", with: "\"")]
-        var account: AccountDeclaration = AccountDeclaration(account: scene.api.accounts[0])
-        account.principals = [user]
-        scene.router.decider.directory = IdentityDirectory([account])
+        scene.usePlaceholders(users: [user])
         let stored: String = "'FunctionName':'deployed',\(placeholder)"
         #expect(scene.error(update, stored).contains("full rights"))
         scene.root(update, stored)

@@ -6,7 +6,7 @@ import { read } from "./calls.js";
 import { deleteConnection, readRole, readRule } from "./parts.js";
 import { isEquivalent } from "./policies.js";
 import { checkReceiver, prepareReceiver } from "./receivers.js";
-import { hasRoles, putRole, putRolePolicy, warnOfFirstRole } from "./setup.js";
+import { putRole, putRolePolicy } from "./setup.js";
 
 /** Of the rule, its target, the webhook, the connection, the role and its policy. */
 export const Name = "busbar-notices";
@@ -24,9 +24,6 @@ export const noticeRule = () => ({ Name, EventBusName: ownArn("events", "event-b
  * @param {Fields[]} grants
  */
 async function prepareRole(changes, present, grants) {
-  // The first role of an account ends the use of placeholders, which notices are no reason for.
-  if (!present && (await hasRoles()) === false) return ownArn("iam", "role/busbar-events");
-  if (!present) await warnOfFirstRole(changes);
   const fromItsRules = { ArnEquals: { "aws:SourceArn": [ownArn("events", `rule/${Name}`)] } };
   const role = { Name: roleName(), mark, fromItsRules, policyName: Name };
   if (!isEquivalent(await putRole(changes, role, present, grants), grants)) await putRolePolicy(changes, role, grants);

@@ -76,23 +76,6 @@ export function checkOwnership({ Name, isOwn }, { inbox, rule, role, destination
       throw new Error(`Your ${noun} ${Name} does not belong to this subscription. Choose another name.`);
 }
 
-/** Undefined if the caller may not know. */
-export async function hasRoles() {
-  const roles = await read("iam", "ListRoles", { MaxItems: "1" }).catch((error) => {
-    if (!isDenied(error)) throw error;
-  });
-  return roles?.xml.includes("<Arn>");
-}
-
-/** @param {Changes} changes */
-export async function warnOfFirstRole(changes) {
-  const isPresent = await hasRoles();
-  if (isPresent) return;
-  changes.warnings.push(
-    `This ${isPresent === false ? "creates" : "may create"} the account's first role. After that, new targets, schedules, pipes and functions need roles that exist. Placeholder roles that are in use keep working.`,
-  );
-}
-
 /**
  * @param {Changes} changes
  * @param {Role} role
@@ -171,7 +154,6 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   const local = await readLocal(parts);
   checkOwnership(parts, local, receiver);
   await checkReceiver(receiver);
-  if (!local.role) await warnOfFirstRole(changes);
   for (const one of [rule, local.rule])
     if (one?.State === "DISABLED") changes.warnings.push(`The rule ${one.Arn} is disabled, and stays so.`);
 

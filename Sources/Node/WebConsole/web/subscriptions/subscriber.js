@@ -8,7 +8,7 @@ import { deleteConnection, deleteWebhook, ownName, readRole } from "./parts.js";
 import { isEquivalent } from "./policies.js";
 import { checkReceiver, prepareQueue, prepareReceiver } from "./receivers.js";
 import { deleteRole } from "./removal.js";
-import { checkOwnership, pruneRole, putRole, warnOfFirstRole } from "./setup.js";
+import { checkOwnership, pruneRole, putRole } from "./setup.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
 /** @typedef {ReturnType<typeof subscriberParts>} Parts */
@@ -108,7 +108,6 @@ export async function putSubscriber(changes, parts, wanted, SubscriberArn) {
   const local = await readLocal(parts);
   checkOwnership(parts, local, receiver);
   await checkReceiver(receiver);
-  if (!local.role) await warnOfFirstRole(changes);
 
   const prepared = await prepareReceiver(changes, parts, local, receiver);
   if (present && !changes.isPreview && prepared.fields.Arn !== present.InvokeConfiguration.TargetArn)

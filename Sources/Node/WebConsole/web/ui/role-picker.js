@@ -4,19 +4,23 @@ import { callIAM } from "../api/client.js";
 import { xmlText } from "../api/http.js";
 import { choice } from "./choice.js";
 import { fill, h } from "./dom.js";
-import { notice } from "./widgets.js";
 
 /** @typedef {{ Action: string | string[], Resource: string | string[] }} Grant */
 
-const firstRole =
-  "Until an account has a role, its targets can name any role. From then on, new targets need roles that exist. Present targets keep working.";
+// The node does not count a role with such a description as the first of its account.
+const Description = "Created by the console for one target, schedule or pipe";
 
-const listRoles = () =>
+/** @param {(xml: string) => void} visit Gets each role. */
+const listRoles = (visit) =>
   collect(async (Marker) => {
     const xml = await callIAM("ListRoles", { Marker, MaxItems: "1000" });
+    for (const [, role] of xml.matchAll(/<member>(.*?)<\/member>/gs)) visit(role);
     const arns = Array.from(xml.matchAll(/<Arn>([^<]*)</g), ([, arn]) => arn);
     return [arns.map((arn) => [arn, arn.slice(arn.lastIndexOf("/") + 1)]), xmlText(xml, "Marker")];
   });
+
+/** @param {string} role As XML. */
+const isOfBusbar = (role) => /<Description>Created by (busbar subscription|the console) |<Path>\/busbar-teams\//.test(role);
 
 /** @param {Fields[]} statements */
 const policy = (statements) =>
@@ -33,11 +37,12 @@ export function rolePicker(service, value) {
   /** @type {Record<string, string> | undefined} */
   let roles;
   let isCreated = false;
-  const listing = listRoles();
-  const lacksRoles = () => roles !== undefined && Object.keys(roles).length === 0;
+  let hasOwnRoles = false;
+  const listing = listRoles((role) => (hasOwnRoles ||= !isOfBusbar(role)));
+  const hasPlaceholders = () => roles !== undefined && !hasOwnRoles;
 
   /**
-   * The first role is never the default.
+   * The first further option is the default: a placeholder only while the account has no role at all.
    * @param {boolean} isRequired
    * @returns {import("./choice.js").Choices}
    */
@@ -46,21 +51,20 @@ export function rolePicker(service, value) {
     none: isRequired ? undefined : "No role",
     more(listed) {
       roles = listed;
-      return { ...(lacksRoles() && { [placeholder]: "Placeholder" }), [fresh]: "Create a role for this" };
+      const [own, none] = [{ [fresh]: "Create a role for this" }, hasPlaceholders() && { [placeholder]: "Placeholder" }];
+      return Object.keys(listed ?? {}).length === 0 ? { ...none, ...own } : { ...own, ...none };
     },
   });
   const field = choice("Role", "role", value, choices(true));
   const note = h("div", "part");
   field.input.addEventListener("input", () => {
     const chosen = field.input.value;
-    const mayBeFirst = chosen === fresh && (!roles || lacksRoles());
     fill(
       note,
       chosen === fresh && h("small", "muted", `Saving creates ${name}, which may use only what this form names.`),
-      mayBeFirst && notice("warn", `This ${roles ? "is" : "may be"} the account's first role`, firstRole),
       chosen === placeholder &&
-        lacksRoles() &&
-        h("small", "muted", "The account has no roles. A placeholder has the account's own rights."),
+        hasPlaceholders() &&
+        h("small", "muted", "The account has created no role. A placeholder has the account's own rights."),
     );
   });
   field.element.append(note);
@@ -82,7 +86,7 @@ export function rolePicker(service, value) {
       if (field.input.value !== fresh) return;
       const PolicyDocument = policy(grants());
       const trust = policy([{ Action: "sts:AssumeRole", Principal: { Service: `${service}.amazonaws.com` } }]);
-      if (!isCreated) await callIAM("CreateRole", { RoleName: name, AssumeRolePolicyDocument: trust });
+      if (!isCreated) await callIAM("CreateRole", { RoleName: name, Description, AssumeRolePolicyDocument: trust });
       isCreated = true;
       await callIAM("PutRolePolicy", { RoleName: name, PolicyName: "deliver", PolicyDocument });
     },
