@@ -90,6 +90,27 @@ import Testing
         #expect(restarted.place(of: b) == .outside)
     }
 
+    @Test func editsAtTheSameTimeKeepEachOther() {
+        let store = MemoryStore(schedule: shard.post)
+        let keeper = single(on: store)
+        let (first, second) = (guardrail("one").document, guardrail("one", "events:*").document)
+        #expect(outcome { keeper.put(guardrail("one"), completion: $0) } == "changed")
+        let edits = [
+            GuardrailEdit(name: "one", document: nil, attaching: [.account(a)]),
+            GuardrailEdit(name: "one", document: second, replacing: first),
+            GuardrailEdit(name: "one", document: nil, attaching: [.account(b)], detaching: [.organization("o-acme")]),
+            // Its operator has agreed to replace the first policy, not the second.
+            GuardrailEdit(name: "one", document: guardrail("one", "kms:*").document, replacing: first),
+        ]
+        var succeeded = [Bool?](repeating: nil, count: edits.count)
+        for (index, edit) in edits.enumerated() { keeper.edit(edit) { succeeded[index] = (try? $0.get()) != nil } }
+        shard.run()
+        #expect(succeeded == [true, true, true, false])
+        let expected = Guardrail(name: "one", attachments: [.account(a), .account(b)], document: second)
+        #expect(single(on: store).book.guardrails == GuardrailSet([expected]))
+        #expect(outcome { keeper.edit(edits[0], completion: $0) } == "same")
+    }
+
     @Test func attachmentsThatBindNoKnownAccountAreTold() throws {
         let keeper = single(on: MemoryStore(schedule: shard.post))
         func binding() throws -> [String] {

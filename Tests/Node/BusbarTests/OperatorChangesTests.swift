@@ -31,6 +31,7 @@ import Testing
         let questions = [
             "/console/session", "/overview", "/policy/explain", "/policy/simulate", "/archives/export", "/tail",
             "/moves/check", "/fleet/previews", "/rotations/previews", "/guardrails/dry-run", "/config/previews",
+            "/guardrails/preview",
         ]
         let drain = #"{"drain":true}"#
         let changes = [
@@ -61,6 +62,7 @@ import Testing
             "/backup/enable": #"{"url":"s3://backups"}"#, "/backup/disable": "{}",
             "/kits": #"{"cell":"b","publicKey":"","credential":"","written":1,"replace":true}"#,
             "/guardrails/put": #"{"name":"g","attachments":["o-a"],"policy":"{}"}"#,
+            "/guardrails/edit": #"{"name":"g","attach":["o-a"]}"#,
             "/guardrails/remove": #"{"name":"g"}"#, "/guardrails/places": #"{"account":"1","place":"none"}"#,
             "/kits/rehearsals": #"{"cell":"b"}"#, "/group/leaving": #"{"cell":"b","leaving":true}"#,
             "/usage/removed": #"{"cell":"b","month":"2026-12","accounts":[]}"#,
@@ -75,6 +77,7 @@ import Testing
         let bodies = [
             "/moves/check": #"{"account":"1"}"#, "/fleet/previews": #"{"action":"remove","name":"t"}"#,
             "/rotations/previews": #"{"id":"r","subject":"root-key"}"#,
+            "/guardrails/preview": #"{"name":"g"}"#,
             "/guardrails/dry-run": #"{"name":"g","attachments":["o-1"],"policy":"{}"}"#,
         ]
         for path in questions { #expect(post(path, bodies[path] ?? "{}") == 0) }

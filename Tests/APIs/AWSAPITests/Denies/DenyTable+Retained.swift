@@ -2,8 +2,8 @@ import EventModel
 
 extension DenyTable {
     private static let filter = #"'FilterConfiguration':{'Filters':[{'Scope':'DATA','Pattern':'{\'a\':[1]}'}]}"#
-    private static let policy = #"'PolicyDocument':'{\'Statement\':[]}'"#
-    private static let raw = "'Data':'AAAA','SystemMetadata':{'ContentType':'application/octet-stream'}"
+    static let policy = #"'PolicyDocument':'{\'Statement\':[]}'"#
+    static let raw = "'Data':'AAAA','SystemMetadata':{'ContentType':'application/octet-stream'}"
     private static let unowned =
         "ListEventBuses ListSubscribers ListEventSources CreateEventSource DescribeEventSource UpdateEventSource "
         + "DeleteEventSource RotateWebhookCredentials"
