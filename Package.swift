@@ -353,7 +353,7 @@ let testTargets: [Target] = [
     tests(
         .services,
         "ServiceRegistryTests",
-        ["ExampleService", "NodeSettings", "Simulation", "TestSupport"]
+        ["ExampleService", "Offsite", "Simulation", "TestSupport"]
     ),
     tests(.cores, "SigV4Tests", ["SigV4"]),
     tests(.simulator, "SimulationTests", ["TestSupport", "TrustSimulation"]),

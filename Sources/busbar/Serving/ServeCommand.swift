@@ -23,6 +23,7 @@ struct ServeCommand: AsyncParsableCommand {
         CellRestart.restoreName()
         var loaded = try LastGoodConfiguration.load(config)
         try IsolatedNode.enterIfMarked(loaded.configuration.dataDirectory)
+        try StoreSwap(data: loaded.configuration.dataDirectory).requireFinished()
         try Unpromoted.requireAbsent(in: loaded.configuration.dataDirectory)
         try GoAloneProgress.requireAbsent(in: loaded.configuration.dataDirectory)
         try RecoveryProgress.requireFinished(in: loaded.configuration.dataDirectory)

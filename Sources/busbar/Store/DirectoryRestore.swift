@@ -1,3 +1,4 @@
+import AccessReview
 import Backups
 import CellMember
 import EmbeddedStore
@@ -21,6 +22,12 @@ struct DirectoryRestore {
         let time: Timestamp
     }
 
+    /// The later state that has supplied the access, and the identities that the copy has from it.
+    private struct Supplier {
+        var found: LaterAccess.Found
+        let identities: StoredIdentities
+    }
+
     /// Ends a pass whose store is not wanted.
     private struct Discard: Error {}
 
@@ -31,6 +38,27 @@ struct DirectoryRestore {
     var settle: RestorePipeline.Settling = { _ in [] }
 
     func run(into data: String) throws -> RestoreReport {
+        var supplier: Supplier?
+        var report: RestoreReport = try restore(into: data, noting: &supplier)
+        if let supplier {
+            report.lines += try later.updateIdentityFile(from: supplier.identities, after: supplier.found)
+        }
+        return report
+    }
+
+    /// Prepares the copy beside the store of the data directory, which is set aside only when nothing can fail any more.
+    func run(replacing swap: StoreSwap) throws -> RestoreReport {
+        var supplier: Supplier?
+        var report = RestoreReport(time: .zero, accessTime: .zero, lines: [])
+        let place: String = try swap.replaceStore { report = try restore(into: swap.staging, noting: &supplier) }
+        report.lines.append(RestorePipeline.line(aboutStoreAt: place))
+        guard var supplier else { return report }
+        if supplier.found.place == swap.data { supplier.found.place = place }
+        report.lines += try later.updateIdentityFile(from: supplier.identities, after: supplier.found)
+        return report
+    }
+
+    private func restore(into data: String, noting supplier: inout Supplier?) throws -> RestoreReport {
         let history: CellHistory? = try log.map { try CellHistory(at: $0) }
         let place: BackupManifest.LogPlace? = try history?.place(of: backup.manifest, until: until)
         func repeatLog(in store: StandbyStore) throws -> CellHistory.Reach? {
@@ -43,27 +71,27 @@ struct DirectoryRestore {
         var report: RestoreReport = RestoreReport(
             time: taken,
             accessTime: taken,
-            lines: ["Restored to \(data): \(backup.summary)"]
+            lines: ["Restored to \(later.data): \(backup.summary)"]
         )
-        var stored: StoredIdentities?
-        var found: LaterAccess.Found?
+        var carriedFrom: Supplier?
         try copy(into: data) { store in
             if let reach = try repeatLog(in: store) {
                 let notes: [String] = try latest.map { try $0.rules.carry($0.state, into: store) } ?? []
+                if let latest { try later.consent.review(latest.rules.change(from: latest.state, to: store)) }
                 let last: String = "The last changes from the log are of \(CivilTime(reach.time).iso8601)."
                 report.time = reach.time
                 report.accessTime = latest?.time ?? reach.time
                 report.lines += RestorePipeline.lines(access: report.accessTime, data: reach.time, notes: notes)
                 report.lines.append(reach.isEnd ? last + " The log has no later ones." : last)
             } else if let carried = try later.carry(into: store, of: taken) {
-                found = carried.found
+                carriedFrom = Supplier(found: carried.found, identities: try StoredIdentities(in: store))
                 report.accessTime = max(taken, carried.found.time)
                 report.lines += carried.lines
             }
-            stored = try StoredIdentities(in: store)
+            try later.reviewReplacement(by: store, of: report.accessTime)
             try renew(store, of: report.time)
         }
-        if let stored, let found { report.lines += try later.updateIdentityFile(from: stored, after: found) }
+        supplier = carriedFrom
         return report
     }
 

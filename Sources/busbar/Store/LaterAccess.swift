@@ -1,3 +1,4 @@
+import AccessReview
 import Backups
 import EmbeddedStore
 import Encryption
@@ -12,14 +13,14 @@ import ServiceKit
 import StorePorts
 
 /// Gives a store that has gone back in time the access of the latest state that is still known: that of a store which was set aside,
-/// or that in the cell's bucket (decision 74). A source that cannot be read causes a warning, because it may be why the store goes back.
+/// or that in the cell's bucket (decision 74).
 struct LaterAccess {
     /// A state that is later than the store's.
     struct Found {
         let state: RestoreRules.State
         let time: Timestamp
         /// A directory or a URL.
-        let place: String
+        var place: String
     }
 
     let data: String
@@ -29,6 +30,9 @@ struct LaterAccess {
     var kit: RecoveryKit?
     var options: BucketOptions?
     var readsBucket: Bool = true
+    /// Whether the data directory still has the store that is replaced.
+    var isStoreInPlace: Bool = false
+    let consent: GainConsent
 
     /// What the promotion and the renewal of the store build on.
     private static let ownRows: [String] = [StoreOrigins.key, "leader/succession/"]
@@ -43,15 +47,17 @@ struct LaterAccess {
         "cell-state/entry/" + $0
     }
 
-    init(in data: String, config: String?, node: NodeConfiguration?) {
+    init(in data: String, config: String?, node: NodeConfiguration?, consent: GainConsent) {
         (self.data, self.config, self.node) = (data, config, node)
+        self.consent = consent
     }
 
     /// Changes a store whose latest changes are of `time`. Returns nil if nothing later is known, and otherwise what there is to say.
+    /// It throws if the result gives access that the later state did not, and the operator does not agree.
     func carry(into store: StandbyStore, of time: Timestamp) throws -> (found: Found, lines: [String])? {
         let reader: OfflineReader? = try reader(of: store)
         let rules: RestoreRules = RestoreRules(reader: reader)
-        let replaced: Found? = replacedState(of: store, after: time, reader: reader)
+        let replaced: Found? = replacedState(of: store, after: time)
         guard let found = bucketState(of: store, after: replaced?.time ?? time) ?? replaced else { return nil }
         let own: RestoreRules.State = try rules.latestState(of: store)
         var state: RestoreRules.State = found.state
@@ -67,6 +73,7 @@ struct LaterAccess {
             )
         }
         let notes: [String] = try rules.carry(state, into: store)
+        try consent.review(rules.change(from: found.state, to: store))
         return (found, lines + notes.filter { !haveMoved || !$0.hasPrefix("Accounts that") })
     }
 
@@ -75,29 +82,47 @@ struct LaterAccess {
     }
 
     /// The state of the latest store that was set aside; nil if none continues `store` beyond `time`.
-    func replacedState(of store: StandbyStore, after time: Timestamp, reader: OfflineReader?) -> Found? {
-        let places: [String] = attempt(data) { try ReplacedStore.places(beside: data) } ?? []
-        let stores: [ReplacedStore] = places.compactMap { place in
-            attempt(place) { try ReplacedStore(at: place, continuing: store, reader: reader) }
-        }
-        if stores.isEmpty, !places.isEmpty {
-            StandardStreams.say(
-                "No revocations are taken from \(places.joined(separator: ", ")), which is not known to continue the restored store."
-            )
+    func replacedState(of store: StandbyStore, after time: Timestamp) -> Found? {
+        let all: [ReplacedStore] = replacedStores(of: store, includingNeighbours: true)
+        let stores: [ReplacedStore] = all.filter(\.isContinuation)
+        if stores.isEmpty, !all.isEmpty {
+            let places: String = all.map(\.path).joined(separator: ", ")
+            StandardStreams.say("No revocations are taken from \(places), which does not continue the restored store.")
         }
         // A log tells its time only to the second.
         guard let latest = stores.max(by: { $0.time < $1.time }), latest.time + .seconds(1) > time else { return nil }
-        return attempt(latest.path) {
-            let state: RestoreRules.State = try inScratch {
-                try latest.latestState(by: RestoreRules(reader: reader), in: $0)
-            }
-            return Found(state: state, time: latest.time, place: latest.path)
+        return state(of: latest).map { Found(state: $0, time: latest.time, place: latest.path) }
+    }
+
+    /// Compares a store that has the access of `time` with the one that it replaces, if that is later but has not supplied any.
+    /// It throws if the operator does not agree to the gains.
+    func reviewReplacement(by store: StandbyStore, of time: Timestamp) throws {
+        guard let last = replacedStores(of: store, includingNeighbours: false).first,
+            last.time > time + .seconds(last.isContinuation ? 1 : 0),
+            try Superseded(in: last.path) == nil, let state = state(of: last)
+        else { return }
+        try consent.review(RestoreRules(reader: reader(of: store)).change(from: state, to: store))
+    }
+
+    /// Those in the data directory come first, the last one before the others.
+    private func replacedStores(of store: StandbyStore, includingNeighbours: Bool) -> [ReplacedStore] {
+        guard let identity = FormerStores.attempt(data, { try StoreIdentity(row: store.value(at:)) }) else { return [] }
+        let former = FormerStores(of: data, identity: identity)
+        let own: [String] = isStoreInPlace && former.hasStore(at: data) ? [data] : []
+        return (own + former.inside + (includingNeighbours ? former.beside : [])).compactMap { place in
+            FormerStores.attempt(place) { try ReplacedStore(at: place, beside: store) }
+        }
+    }
+
+    private func state(of store: ReplacedStore) -> RestoreRules.State? {
+        FormerStores.attempt(store.path) {
+            try inScratch { try store.latestState(by: RestoreRules(reader: nil), in: $0) }
         }
     }
 
     private func bucketState(of store: StandbyStore, after time: Timestamp) -> Found? {
         guard readsBucket, let config, let node else { return nil }
-        return attempt("the cell's bucket") {
+        return FormerStores.attempt("the cell's bucket") {
             guard let row = try store.value(at: EncryptedStore.stateKey),
                 let base = try StoredSettings(rows: store.cellStateRows()).offsite(for: node)?.bucket
             else { return nil }
@@ -109,19 +134,16 @@ struct LaterAccess {
                 try backup.repository.recoveryTime(until: nil, stopsAtBranch: false) > time
             else { return nil }
             StandardStreams.say("Reading later revocations from \(backup.url).")
-            let latest: (state: RestoreRules.State, time: Timestamp) = try inScratch {
-                try backup.restore(into: $0).latestAccess()
-            }
-            return latest.time > time ? Found(state: latest.state, time: latest.time, place: "\(backup.url)") : nil
+            return try latestState(in: backup, after: time)
         }
     }
 
-    private func attempt<Value>(_ place: String, _ work: () throws -> Value?) -> Value? {
-        do { return try work() } catch {
-            let reason: String = (error as? StoreError)?.message ?? "\(error)"
-            StandardStreams.say("warning: later revocations may be unknown, because \(place) cannot be read: \(reason)")
-            return nil
+    /// Restores the latest state of a bucket beside the store, and removes it again. Nil unless it is later than `time`.
+    func latestState(in backup: OffsiteBackup, after time: Timestamp) throws -> Found? {
+        let latest: (state: RestoreRules.State, time: Timestamp) = try inScratch {
+            try backup.restore(into: $0, consent: consent).latestAccess()
         }
+        return latest.time > time ? Found(state: latest.state, time: latest.time, place: "\(backup.url)") : nil
     }
 
     /// Lends a directory on the disk of the data, which has room for a store.

@@ -49,7 +49,9 @@ extension NodePromotion {
             try store.persist()
             return []
         }
-        print("The cell begins again from this member. Set the data of any other member aside before you start it.")
+        print(
+            "The cell begins again from this member. Run `busbar restore --empty` on any other one before you start it."
+        )
     }
 
     private func lockStore() throws -> PromotionLock {

@@ -1,3 +1,4 @@
+import ArgumentParser
 import Backups
 import CellMember
 import EmbeddedStore
@@ -19,7 +20,9 @@ struct NodePromotion {
     var asIs: Bool = false
     /// Whether it is promoted although its node would not serve.
     var isForced: Bool = false
-    var consent: Consent = .ofCaller
+    /// False if the caller has shown a plan of its own.
+    var showsPlan: Bool = false
+    var gains: GainConsent = .reporting
     /// The ID of the incarnation; nil for a random one.
     var id: UInt64?
     /// For a bucket that the caller has not opened.
@@ -68,7 +71,7 @@ struct NodePromotion {
         }
         let marker: Unpromoted? = try Unpromoted(in: data)
         if let marker { try review(marker) }
-        if let marker, marker.promotingTo == nil, marker.access == nil { try carryAccess(to: marker) }
+        if let marker, marker.promotingTo == nil { try carryAccess(to: marker) }
         let outcome: CellPromotion.Outcome = try await Self.decide(promotion, in: backup.repository, id: id)
         do { try warn(after: marker, backup) } catch {
             StandardStreams.say("warning: the promotion is complete, but the bucket cannot be compared: \(error)")
@@ -198,7 +201,9 @@ struct NodePromotion {
     }
 
     private func catchUp(with backup: OffsiteBackup, lock: PromotionLock) throws {
-        do { try backup.restore(into: node.store, lock: lock).catchUpForPromotion() } catch {
+        do { try backup.restore(into: node.store, lock: lock, consent: gains).catchUpForPromotion() } catch
+            where !(error is Confirmation.Declined || error is ValidationError)
+        {
             var remedies: [String] = ["correct that and run the command again"]
             if let point = try Unpromoted(in: data)?.point {
                 let time: String = CivilTime(point.time).iso8601
@@ -215,12 +220,15 @@ struct NodePromotion {
 
     /// The store that was set aside may have had changes that it could not upload. A copy of an earlier time has those already.
     private func carryAccess(to marker: Unpromoted) throws {
-        guard let point: RecoveryPoint = marker.point, try !ReplacedStore.places(beside: data).isEmpty else { return }
-        var later: LaterAccess = LaterAccess(in: data, config: config, node: node)
+        guard let point: RecoveryPoint = marker.point else { return }
+        var later = LaterAccess(in: data, config: config, node: node, consent: gains)
         later.readsBucket = false
         let store: StandbyStore = try StandbyStore.open(configuration: node.store)
         defer { store.close() }
-        guard let carried = try later.carry(into: store, of: point.time) else { return }
+        let carried: (found: LaterAccess.Found, lines: [String])? =
+            try marker.access == nil ? later.carry(into: store, of: point.time) : nil
+        try later.reviewReplacement(by: store, of: max((marker.access ?? point).time, carried?.found.time ?? .zero))
+        guard let carried else { return }
         let warn: (String) -> Void = { StandardStreams.say("warning: \($0)") }
         try store.overwrite(NodeAdaptation(node, wrapped: nil, opens: { _ in true }, warn: warn).settle(store))
         try store.persist()

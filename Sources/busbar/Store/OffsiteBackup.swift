@@ -1,3 +1,4 @@
+import AccessReview
 import ArgumentParser
 import Backups
 import Compression
@@ -113,7 +114,9 @@ final class OffsiteBackup {
     }
 
     /// Locks the store's directory for a restore that fits the copy to this machine.
-    func restore(into store: EmbeddedStoreConfiguration, lock: PromotionLock? = nil) throws -> OffsiteRestore {
+    func restore(into store: EmbeddedStoreConfiguration, lock: PromotionLock? = nil, consent: GainConsent) throws
+        -> OffsiteRestore
+    {
         let restore = try OffsiteRestore(
             repository,
             url: "\(url)",
@@ -130,9 +133,10 @@ final class OffsiteBackup {
                 opens: { [config] in (try? RootKeyCheck.open($0, with: config)) != nil },
                 warn: { StandardStreams.say("warning: \($0)") }
             ).settle
-        let later: LaterAccess = LaterAccess(in: store.directory, config: config, node: node)
-        restore.laterAccess = { [reader] latest, time in
-            let found: LaterAccess.Found? = later.replacedState(of: latest, after: time, reader: reader)
+        let later: LaterAccess = LaterAccess(in: store.directory, config: config, node: node, consent: consent)
+        restore.review = consent.review
+        restore.laterAccess = { latest, time in
+            let found: LaterAccess.Found? = later.replacedState(of: latest, after: time)
             if let found { StandardStreams.say(LaterAccess.line(about: found)) }
             return found?.state
         }

@@ -36,7 +36,7 @@ struct PromoteCommand: AsyncParsableCommand {
     @Flag(help: "Promote also if the node would not serve. Neither it nor the original may serve afterwards.")
     var force: Bool = false
 
-    @Flag(help: "Do not ask if a copy from a directory has access keys that were deleted later.")
+    @Flag(help: "Do not ask if the copy gives access that was taken away later.")
     var yes: Bool = false
 
     @Option(help: "A recovery kit, if the root key alone does not open the backup.")
@@ -51,7 +51,8 @@ struct PromoteCommand: AsyncParsableCommand {
         var promotion: NodePromotion = NodePromotion(node, backup: nil, config: config)
         promotion.asIs = asIs
         promotion.isForced = force
-        promotion.consent = .ofOperator(yes: yes)
+        promotion.showsPlan = true
+        promotion.gains = GainConsent(yes: yes)
         promotion.options = bucket
         promotion.kit = try kit.map { try RecoveryKit(file: $0) }
         if let outcome = try await promotion.run() {

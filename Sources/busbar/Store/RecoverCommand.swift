@@ -142,17 +142,19 @@ struct RecoverCommand: AsyncParsableCommand {
 
     private func recover() throws {
         let kit: RecoveryKit = try RecoveryKit(file: kit)
+        let consent: GainConsent = rehearse ? .reporting : GainConsent(yes: yes)
         let sources: GroupSources = try GroupSources(backup, kit: kit, isChosen: !cell.isEmpty) { place, kit in
             var source: RecoverySource =
                 try RecoverySource(place, kit: kit, options: bucket, keyHolders: keyHolder, isReadOnly: rehearse)
             source.scratch = scratch
             source.hasBucket = !withoutBucket
+            source.consent = consent
             return source
         }
         let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)
         let removals: LaterRemovals = try LaterRemovals(among: selection.roster.names, kit: kit)
         try removals.report(isRehearsal: rehearse)
-        let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes)
+        let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes, consent: consent)
         if rehearse {
             let host: RehearsalPlaces =
                 RehearsalPlaces(address: address, scratch: scratch, hasCheckedRemovals: removals.isComplete)

@@ -81,7 +81,7 @@ final class RecoveryRun: RecoveryMachine {
 
     func endFollower() throws { if try marker() != nil { try directory.endFollower() } }
 
-    func setAside() throws -> String? { try directory.setAside() }
+    func setAside() throws -> String? { try StoreSwap(data: layout.data).setEverythingAside() }
 
     func beginSwitch(_ request: SwitchRequest) { stop = PlannedStop(request) }
 

@@ -29,6 +29,7 @@ struct RecoverySource: RecoveryBackup {
     let options: BucketOptions
     /// False if the operator has said that the bucket is lost too.
     var hasBucket: Bool = true
+    var consent: GainConsent = .reporting
 
     /// `text` is a URL or a directory.
     init(_ text: String, kit: RecoveryKit, options: BucketOptions, keyHolders: [String] = [], isReadOnly: Bool) throws {

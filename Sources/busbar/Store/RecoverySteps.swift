@@ -93,7 +93,7 @@ final class RecoverySteps: RecoveryStepPort {
     func restore(until time: Timestamp?, homesElsewhere: [AccountID: String]) throws -> RestoredTimes {
         let node: NodeConfiguration = try node()
         let from: RestorePipeline.Source = try backup().map { .bucket($0) } ?? .directory(source.name, log: nil)
-        var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node)
+        var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node, consent: source.consent)
         pipeline.config = config
         pipeline.kit = source.kit
         pipeline.readsBucket = source.hasBucket && !isRehearsal
@@ -153,6 +153,7 @@ final class RecoverySteps: RecoveryStepPort {
         let node: NodeConfiguration = try LoadedConfiguration(config, environment: environment).configuration
         var promotion: NodePromotion = NodePromotion(node, backup: backup, config: config)
         promotion.kit = source.kit
+        promotion.gains = source.consent
         return promotion
     }
 

@@ -10,9 +10,13 @@ extension RecoveryObstacles: MultilineError {
 /// The standard streams and the clock of `busbar recover`.
 final class RecoveryTerminal: RecoveryConsole {
     private let yes: Bool
+    private let consent: GainConsent
     private let start: ContinuousClock.Instant = .now
 
-    init(yes: Bool) { self.yes = yes }
+    init(yes: Bool, consent: GainConsent) {
+        self.yes = yes
+        self.consent = consent
+    }
 
     var now: Timestamp { .system }
     var uptime: Duration { .now - start }
@@ -36,5 +40,6 @@ final class RecoveryTerminal: RecoveryConsole {
 
     func review(_ plan: ChangePlan, question: String) throws {
         try Confirmation.review(plan, question: question, yes: yes)
+        consent.note(plan)
     }
 }

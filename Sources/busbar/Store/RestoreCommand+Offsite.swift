@@ -41,17 +41,23 @@ extension RestoreCommand {
     }
 
     private func open(_ url: BucketURL, config: String) throws -> OffsiteBackup {
-        let data = try Self.dataDirectory(in: config)
-        try RestoreDirectory.check(data, url: "\(url)")
-        try Self.requireNoCell(in: data)
+        // A unit that follows may start again after the promotion, and must not displace the store that has served.
+        if follow {
+            let data = try Self.dataDirectory(in: config)
+            try StoreSwap(data: data).requireFinished()
+            try RestoreDirectory.check(data, url: "\(url)")
+            try Self.requireNoCell(in: data)
+        }
         return try OffsiteBackup(url, config: config, options: bucket)
     }
 
     private func restore(_ backup: OffsiteBackup) throws {
         let data: String = try Self.dataDirectory(in: backup.config)
-        var pipeline: RestorePipeline = RestorePipeline(.bucket(backup), into: data, node: backup.node)
+        let consent: GainConsent = follow ? .reporting : GainConsent(yes: yes)
+        var pipeline = RestorePipeline(.bucket(backup), into: data, node: backup.node, consent: consent)
         guard !follow else { return try Self.follow(pipeline, at: backup.url) }
         pipeline.until = until.flatMap { Timestamp(rfc3339: $0) }
+        pipeline.replacesStore = true
         try review()
         let report: RestoreReport = try pipeline.run()
         for line in report.lines { print(line) }
@@ -80,7 +86,7 @@ extension RestoreCommand {
         let files =
             "this machine's own settings, admin tokens, CAs"
             + (isMember ? "" : ", declared keys, revocation lists, the gossip key")
-        let policies = "changes of tags, and of the secrets of connections and MQTT, after \(CivilTime(past).iso8601)"
+        let policies = "changes of the secrets of connections and MQTT, after \(CivilTime(past).iso8601)"
         return [
             "revocations, deletions of keys and account moves after \(CivilTime(known).iso8601)",
             "changes of files since the kit was written: \(files)",

@@ -18,11 +18,13 @@ struct RestoreCommand: AsyncParsableCommand {
         abstract: "Restore a backup into a stopped node's data directory.",
         discussion: CommandScope.node.help(
             """
-            Run it as the user of the node. Every file is compared with the manifest. Never run the restored node \
-            beside the original. It writes nothing to a bucket with the original's backup until `busbar promote`.
+            Run it as the user of the node. Every file is compared with the manifest. A store in the data directory \
+            is moved to the folder `former` there. Never run the restored node beside the original. It writes nothing \
+            to a bucket with the original's backup until `busbar promote`.
 
-            For point-in-time recovery, --log replays a cell's log on top of the backup. Data goes back in time, \
-            but what was revoked later stays revoked if the log, the cell's bucket or the replaced store knows it.
+            For point-in-time recovery, --until replays the cell's log on top of the backup. Data goes back in time, \
+            but what was revoked later stays revoked if the log, the cell's bucket or the replaced store knows it. \
+            Access that cannot stay revoked is printed, and needs consent.
 
             A URL names a continuous backup. Its copy serves only after `busbar promote`, so it cannot disturb the \
             original. After an interruption, run the command again.
@@ -30,16 +32,24 @@ struct RestoreCommand: AsyncParsableCommand {
         )
     )
 
-    @Argument(help: "The directory of a backup, or the URL of a continuous one: s3://BUCKET/PREFIX or file:///PATH.")
-    var backup: String
+    @Argument(
+        help: ArgumentHelp(
+            "The directory of a backup, or the URL of a continuous one: s3://BUCKET/PREFIX or file:///PATH.",
+            valueName: "backup"
+        )
+    )
+    var source: String?
 
-    @Option(help: "The data directory. It may have other files, but no store.")
+    @Option(help: "The data directory.")
     var data: String?
 
     @Option(help: "Instead of --data: the node's configuration file, which names the data directory.")
     var config: String?
 
-    @Option(help: "The data directory of a stopped node of the cell, or the log in it (cell/log). It is only read.")
+    @Option(
+        help:
+            "The data directory of a stopped node of the cell, or the log in it (cell/log); with --until, by default this node's."
+    )
     var log: String?
 
     @Option(help: "Replay the log or the continuous backup until this time, such as 2026-12-22T10:04:00Z.")
@@ -51,9 +61,21 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "For a URL: keep applying new changes until `busbar promote`.")
     var follow: Bool = false
 
+    @Flag(help: "Instead of a backup: only set the store aside, on a member that gets the restored one from its cell.")
+    var empty: Bool = false
+
+    @Flag(help: "Do not ask if the restore gives access that was taken away later.")
+    var yes: Bool = false
+
     @OptionGroup var bucket: BucketOptions
 
+    var backup: String { source ?? "" }
+
     func validate() throws {
+        guard empty == (source == nil) else { throw ValidationError("Name either a backup or --empty") }
+        guard !empty || log == nil && until == nil && kit == nil else {
+            throw ValidationError("--empty takes only --data or --config")
+        }
         if let until, Timestamp(rfc3339: until) == nil {
             throw ValidationError("--until must be an RFC 3339 time like 2026-12-22T10:04:00Z")
         }
@@ -63,7 +85,6 @@ struct RestoreCommand: AsyncParsableCommand {
         guard (data == nil) != (config == nil) else {
             throw ValidationError("Name the data directory by --data or --config")
         }
-        guard until == nil || log != nil else { throw ValidationError("--until needs the log of the cell: add --log") }
     }
 
     static func requireNoCell(in directory: String) throws {
@@ -75,8 +96,15 @@ struct RestoreCommand: AsyncParsableCommand {
     func run() async throws {
         guard !BucketURL.isURL(backup) else { return try runOffsite() }
         let directory = try data ?? Self.dataDirectory(in: config ?? "")
+        guard !empty else { return try Self.setAside(memberIn: directory) }
         let node = config.flatMap { try? TenantFiles($0).configuration }
-        var pipeline: RestorePipeline = RestorePipeline(.directory(backup, log: log), into: directory, node: node)
+        var pipeline: RestorePipeline = RestorePipeline(
+            .directory(backup, log: log),
+            into: directory,
+            node: node,
+            consent: GainConsent(yes: yes)
+        )
+        pipeline.replacesStore = true
         pipeline.until = until.flatMap { Timestamp(rfc3339: $0) }
         pipeline.config = config
         pipeline.kit = try kit.map { try RecoveryKit(file: $0) }
@@ -100,7 +128,21 @@ struct RestoreCommand: AsyncParsableCommand {
         if let advice = RootKeyCheck.advice(forStoreIn: directory, file: config) { StandardStreams.say(advice) }
     }
 
-    /// Says what the copy will lack. It never asks: the arguments have chosen the state, and nothing that exists is changed.
+    private static func setAside(memberIn data: String) throws {
+        let swap = StoreSwap(data: data)
+        guard swap.hasStore || swap.isUnfinished else { return print("\(data) has no store.") }
+        let place: String? = try swap.exclusively {
+            let earlier: String? = try swap.finish()
+            guard swap.hasStore else { return earlier }
+            guard CellDirectory.exists(in: data) else {
+                throw RestoreFailure("\(data) belongs to no member of a cell, so its node would begin without data")
+            }
+            return try swap.replaceStore {}
+        }
+        if let place { print(RestorePipeline.line(aboutStoreAt: place)) }
+    }
+
+    /// Says what the copy will lack. It never asks: the arguments have chosen the state, and nothing is deleted.
     func review() throws {
         var plan: ChangePlan = ChangePlan()
         if let until {

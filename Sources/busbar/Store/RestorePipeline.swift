@@ -48,12 +48,16 @@ struct RestorePipeline {
     /// Whether a directory's copy takes later revocations from the cell's bucket, and the options that open that.
     var readsBucket: Bool = true
     var bucket: BucketOptions?
+    /// Whether a store in the data directory is set aside. Otherwise it is refused.
+    var replacesStore: Bool = false
+    let consent: GainConsent
 
     private let source: Source
     private let data: String
     private let node: NodeConfiguration?
 
-    init(_ source: Source, into data: String, node: NodeConfiguration?) {
+    init(_ source: Source, into data: String, node: NodeConfiguration?, consent: GainConsent) {
+        self.consent = consent
         self.source = source
         self.data = data
         self.node = node
@@ -61,26 +65,91 @@ struct RestorePipeline {
 
     /// A bucket's copy goes on where an earlier run has ended.
     func run() throws -> RestoreReport {
-        try RestoreCommand.requireNoCell(in: data)
         switch source {
         case .bucket(let backup):
+            let moved: [String] = try replacesStore ? makeRoom(for: backup) : []
+            for line in moved { print(line) }
+            try RestoreCommand.requireNoCell(in: data)
             var report: RestoreReport = try withCopy(of: backup) { try restore($0, from: backup) }
-            report.lines += try ReplacedStore.carryCommands(to: data)
+            report.lines += try formerStores(of: backup).carryCommands()
             return report
         case .directory(let path, let log):
             FileDescriptorLimit.raise()
             let backup: Backup = try OpenedBackup(at: path, kit: kit, config: config).backup
-            var later: LaterAccess = LaterAccess(in: data, config: config, node: node)
-            later.kit = kit
-            later.options = bucket
-            later.readsBucket = readsBucket
-            var restore: DirectoryRestore = DirectoryRestore(backup: backup, log: log, until: until, later: later)
-            restore.settle = checking(settle)
-            var report: RestoreReport = try restore.run(into: data)
-            try forgetFormerStore()
-            report.lines += try ReplacedStore.carryCommands(to: data, log: log)
-            return report
+            let swap = StoreSwap(data: data)
+            if replacesStore, swap.isUnfinished { _ = try swap.exclusively(swap.finish) }
+            guard replacesStore, swap.hasStore else {
+                try RestoreCommand.requireNoCell(in: data)
+                return try restore(backup, log: log, replacing: nil)
+            }
+            return try swap.exclusively {
+                try requireNoPromotion()
+                return try restore(backup, log: log, replacing: swap)
+            }
         }
+    }
+
+    private func restore(_ backup: Backup, log given: String?, replacing swap: StoreSwap?) throws -> RestoreReport {
+        var later = LaterAccess(in: data, config: config, node: node, consent: consent)
+        later.kit = kit
+        later.options = bucket
+        later.readsBucket = readsBucket
+        later.isStoreInPlace = swap != nil
+        let log: String? = try log(for: backup, given: given)
+        var restore = DirectoryRestore(backup: backup, log: log, until: until, later: later)
+        restore.settle = checking(settle)
+        var report: RestoreReport = try swap.map(restore.run(replacing:)) ?? restore.run(into: data)
+        try forgetFormerStore()
+        report.lines += try FormerStores(of: data, identity: StoreIdentity(in: data)).carryCommands(log: log)
+        return report
+    }
+
+    /// The node's own log may have been set aside by an earlier run. The latest one that continues the backup counts.
+    private func log(for backup: Backup, given: String?) throws -> String? {
+        func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
+        let own: [String] = ["", "/cell", "/cell/log"].map { resolved(data) + $0 }
+        guard given.map({ own.contains(resolved($0)) }) ?? (until != nil) else { return given }
+        var failure: (any Error)?
+        for place in try [data] + FormerStores.folders(in: data) where CellDirectory.exists(in: place) {
+            do {
+                _ = try CellHistory(at: place).place(of: backup.manifest, until: until)
+                return place
+            } catch {
+                failure = failure ?? error
+            }
+        }
+        throw failure ?? RestoreFailure("\(data) has no log of a cell: name one with --log")
+    }
+
+    /// Sets a store aside, unless it is a copy of this bucket. Returns what there is to say.
+    private func makeRoom(for backup: OffsiteBackup) throws -> [String] {
+        let swap = StoreSwap(data: data)
+        let url: String = "\(backup.url)"
+        guard try swap.isUnfinished || swap.hasStore && Unpromoted(in: data)?.url != url else { return [] }
+        if let until { try backup.repository.requireCheckpoint(before: until) }
+        return try swap.exclusively {
+            var place: String? = try swap.finish()
+            try requireNoPromotion()
+            if try swap.hasStore && Unpromoted(in: data)?.url != url {
+                // The marker keeps the node from beginning an empty store.
+                place = try swap.replaceStore { try Unpromoted(url: url, newest: .first).write(in: swap.staging) }
+            }
+            return place.map { [Self.line(aboutStoreAt: $0)] } ?? []
+        }
+    }
+
+    /// The original may be superseded already.
+    private func requireNoPromotion() throws {
+        guard try Unpromoted(in: data)?.promotingTo != nil else { return }
+        throw RestoreFailure("the promotion of \(data) was interrupted: run `busbar promote` again")
+    }
+
+    private func formerStores(of backup: OffsiteBackup) -> FormerStores {
+        FormerStores(of: data, identity: StoreIdentity(keyID: backup.wrapped.keyID))
+    }
+
+    static func line(aboutStoreAt place: String) -> String {
+        "Moved the former store to \(place). Remove it when you have checked the data."
     }
 
     /// Keeps a bucket's copy current until a promotion waits. `reached` gets each new recovery point.
@@ -88,7 +157,7 @@ struct RestorePipeline {
         guard case .bucket(let backup) = source else { throw RestoreFailure("only a bucket can be followed") }
         let interval: Duration = backup.node.offsite?.interval ?? .seconds(2)
         try withCopy(of: backup) { restore in
-            for line in try ReplacedStore.carryCommands(to: data) { StandardStreams.say(line) }
+            for line in try formerStores(of: backup).carryCommands() { StandardStreams.say(line) }
             try restore.follow {
                 let end: ContinuousClock.Instant = .now + interval
                 while .now < end, !PromotionLock.isRequested(in: data) { Thread.sleep(forTimeInterval: 0.1) }
@@ -104,7 +173,7 @@ struct RestorePipeline {
         FileDescriptorLimit.raise()
         let owner: DataOwner = try DataOwner(of: data)
         defer { owner.end() }
-        let restore: OffsiteRestore = try backup.restore(into: store)
+        let restore: OffsiteRestore = try backup.restore(into: store, consent: consent)
         let adapt: Settling = adaptsFiles ? restore.settle : { _ in [backup.storeKeyRow] }
         restore.settle = checking { [settle] in try adapt($0) + settle($0) }
         try forgetFormerStore()

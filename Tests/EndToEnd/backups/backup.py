@@ -85,10 +85,10 @@ shop.kill()
 shutil.rmtree(shop.directory + "/data")
 check("is whole" in busbar(0, "backup", "verify", BACKUP))
 check("of node shop-1 in cell shop" in busbar(0, "restore", BACKUP, "--data", DATA))
-check("already has" in busbar(1, "restore", BACKUP, "--data", DATA))
+check("Moved the former store" in busbar(0, "restore", BACKUP, "--data", DATA))
 shop.extra["data"] = DATA
 shop.start()
-check("in use by process" in busbar(1, "restore", BACKUP, "--config", shop.directory + "/busbar.yaml"))
+check("stop the node first" in busbar(1, "restore", BACKUP, "--config", shop.directory + "/busbar.yaml"))
 until("all are delivered again", lambda: shop.metrics().get(waiting, 0) == 0, 60)
 equal(shop.client("scheduler", SHOP).get_schedule(**yearly)["ScheduleExpression"], "cron(0 0 1 1 ? *)")
 

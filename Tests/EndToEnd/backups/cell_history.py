@@ -82,14 +82,19 @@ check("belongs to a node that runs" in restore(1, "--data", os.path.join(harness
 
 part("all nodes stop, and one is restored until just before the mistake")
 cluster.stop_all(cell.members, 40)
-for place in data:
-    os.rename(place, place + ".former")
-first = cell.members[0]
-arguments = ["--config", first._write_configuration(), "--log", source + ".former"]
+first = active
+for member in cell.others(first):
+    subprocess.run([cluster.BUSBAR, "restore", "--empty", "--config", member._write_configuration()], check=True, timeout=120)
+arguments = ["--config", first._write_configuration()]
 check("is before the backup" in restore(1, *arguments, "--until", early))
 text = restore(0, *arguments, "--until", moment)
 check("The last changes from the log are of " in text and f"not hosted: {REMOVED}" in text, text)
-check("no table declares" not in text, text)
+check("no table declares" not in text and f"Moved the former store to {source}/former." in text, text)
+
+part("a second attempt finds the log where the first has put it, also if the directory was moved by hand")
+check("The last changes from the log are of " in restore(0, *arguments, "--until", moment))
+os.rename(source, source + ".former")
+check(f"not hosted: {REMOVED}" in restore(0, *arguments, "--log", source + ".former/former", "--until", moment))
 
 part("a new cell begins with everything but the tenants that were removed after that time, or before its start")
 first.run("tenant", "remove", MOVED, "--yes", "--config", first._write_configuration())

@@ -136,6 +136,8 @@ with target.place:
     for key in (gone, (former["AccessKeyId"], former["SecretAccessKey"])):
         fails("InvalidClientTokenId", "", client("sts", target, key).get_caller_identity)
 status, _, error = target.attempt(f"sudo busbar restore {bucket.url} --config {CONFIG}")
+check(status == 1 and "stop the node first" in error, error)
+status, _, error = target.attempt(f"sudo busbar restore {bucket.url} --config {CONFIG} --follow")
 check(status == 1 and ("already has a store" in error or "former data of a cell" in error), error)
 
 if IS_CELL:

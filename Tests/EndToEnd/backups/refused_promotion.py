@@ -20,12 +20,9 @@ def has_succeeded(host, command, text=""):
 
 
 def restore(host):
-    """Sets the data aside, keeps the node's own files but not its list of members, and restores the bucket."""
+    """Restores the bucket in place of the node's store, without its list of members."""
     host.kill()
-    host.run(
-        "mv /var/lib/busbar/hub /var/lib/busbar/hub.former && install -d -o busbar -m 0700 /var/lib/busbar/hub\n"
-        "cd /var/lib/busbar/hub.former && cp -p *.pem* gossip.keys ../hub/",
-    )
+    host.run("mv /var/lib/busbar/hub/members.json /var/lib/busbar/")
     status, printed, error = host.attempt(f"sudo busbar restore {bucket.url} --config {CONFIG}")
     check(status == 0 and "no table declares" not in error, printed, error)
 
@@ -74,7 +71,7 @@ error = refusal(second)
 check("revoked members: hub-1" in error and "hub-2 is revoked" not in error, error)
 
 part("alone, it is promoted and serves")
-second.run("cp -p /var/lib/busbar/hub.former/members.json /var/lib/busbar/hub/")
+second.run("mv /var/lib/busbar/members.json /var/lib/busbar/hub/")
 check(re.search(r"incarnation \d+-", second.run(PROMOTE)))
 until("it has the tenant", lambda: has_succeeded(second, "sudo busbar tenant list", A), 60)
 until("its backup is current", lambda: has_succeeded(second, "sudo busbar backup --status", ": current\n"), 60)

@@ -148,8 +148,8 @@ members[2].run("sudo busbar backup /var/lib/busbar-backups/hub/same")
 for host in members:
     host.kill()
 for host in members:
-    for _, line in commands("operations/disaster-recovery.md", "Point-in-time recovery", 1)[1:]:
-        host.run(line)
+    if host is not members[2]:
+        host.run(commands("operations/disaster-recovery.md", "Point-in-time recovery", 2)[-1][1])
     host.run("sudo rm /var/lib/busbar/hub/node.pem.issuers")
 members[2].run("sudo -u busbar busbar restore /var/lib/busbar-backups/hub/same --config /etc/busbar/hub.yaml")
 for host in members:

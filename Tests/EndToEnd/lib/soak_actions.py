@@ -146,7 +146,7 @@ def restore(operator, step):
     load.ledger.excuse([account for account, site in world.hosts.items() if site == cell], began, time.monotonic())
     for member in world.site(cell):
         member.wipe(ring)
-    restored = machine.run("restore", BACKUP)
+    restored = machine.run("restore", BACKUP, "--yes")
     machine.run("promote", "--yes")
     # The restore has repeated the change if the bucket had it already.
     if has_move:

@@ -1,6 +1,7 @@
 """Commands change a whole cell, and a restored cell has the settings of its backup instead of those of its file."""
 
 import os
+import shutil
 
 from by_hand import ACCOUNT
 
@@ -74,7 +75,7 @@ for member in cell.members:
     equal(tools.has_text(member.directory, buckets.SECRET), [])
 
 part("a cell of one member is restored with the other file")
-os.rename(old.data, old.data + ".original")
+shutil.rmtree(old.data)
 old.everyone = [old]
 old.extra["offsite"] = {"suspended": True}
 busbar("restore", backup, "--data", old.data)

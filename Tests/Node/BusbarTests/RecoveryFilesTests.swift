@@ -216,11 +216,12 @@ import Testing
 
     @Test func formerDataIsMovedAndNeverOverwritten() throws {
         let directory = RecoveryDirectory(path: folder + "/data")
-        #expect(try directory.setAside() == nil)
+        let swap = StoreSwap(data: directory.path)
+        #expect(try swap.setEverythingAside() == nil)
         for name in ["former", "former-2"] {
             try write(name, to: "data/rocksdb/CURRENT")
             #expect(try directory.content(for: "s3://backups") == .store)
-            #expect(try directory.setAside() == "\(folder)/data/\(name)")
+            #expect(try swap.setEverythingAside() == "\(folder)/data/\(name)")
         }
         #expect(try TextFile.read(folder + "/data/former/rocksdb/CURRENT") == "former")
         #expect(try directory.content(for: "s3://backups") == .noStore)

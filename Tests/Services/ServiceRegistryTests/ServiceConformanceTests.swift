@@ -71,6 +71,7 @@ import Testing
             }
             try cluster.advance()
             #expect(try east.undeclaredRows() == [], "declare these rows in a StoredTable")
+            #expect(try RevivedFields.find(in: east, of: mover) == [], "add these to an amendment of the restore")
             east = try east.failedOver()
             try expectIntact(mover, east, "failover")
             east = try east.restarted()

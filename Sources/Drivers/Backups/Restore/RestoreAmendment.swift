@@ -23,6 +23,8 @@ package struct RestoredRows {
     package enum Time {
         case earlier
         case latest
+        /// The result so far.
+        case restored
     }
 
     private let merger: StateMerger
@@ -44,21 +46,30 @@ package struct RestoredRows {
         keys(under: prefix).filter { merger.earlier.rows[TextKey($0)] != merger.latest.rows[TextKey($0)] }
     }
 
-    package func exists(_ key: String, at time: Time) -> Bool { state(at: time).rows[TextKey(key)] != nil }
-
-    package func bytes(_ key: String, at time: Time) throws(StoreError) -> [UInt8]? {
-        try merger.plaintext(at: key, in: state(at: time))
+    /// The rows of the earlier state that were changed or deleted later. Those that have left with their account are not among them.
+    package func laterChangedKeys(under prefix: String) -> [String] {
+        changedKeys(under: prefix).filter {
+            exists($0, at: .earlier) && (exists($0, at: .latest) || !hasLeft(ownerOf: $0))
+        }
     }
 
-    /// Nil also for a row that is no JSON object, which a node does not load either.
+    package func exists(_ key: String, at time: Time) -> Bool { stored(key, at: time) != nil }
+
+    package func bytes(_ key: String, at time: Time) throws(StoreError) -> [UInt8]? {
+        try merger.plaintext(of: stored(key, at: time), at: key)
+    }
+
+    /// Nil also for a row that is no JSON object, which a node does not load either. A row may wrap the JSON of a request.
     package func object(_ key: String, at time: Time) throws(StoreError) -> JSONObject? {
-        try bytes(key, at: time).flatMap { JSONObject(untrusted: $0) }
+        try bytes(key, at: time).flatMap {
+            (try? JSONValue(parsing: $0, maximumDepth: Quotas.maximumJSONDepth + 8))?.object
+        }
     }
 
     /// Sets a row of the result. `format` is its ``ConfigurationChange/minimumFormat``.
     package mutating func write(_ bytes: [UInt8], at key: String, format: UInt8 = 0) throws(StoreError) {
         var change: ConfigurationChange = ConfigurationChange(key: key, value: try merger.stored(bytes, at: key))
-        change.minimumFormat = format
+        change.minimumFormat = max(format, written[TextKey(key)]?.minimumFormat ?? 0)
         written[TextKey(key)] = change
     }
 
@@ -70,5 +81,8 @@ package struct RestoredRows {
     /// Whether the account of a row has moved away or was removed, so that the row's absence withdraws nothing.
     package func hasLeft(ownerOf key: String) -> Bool { StateMerger.account(key).map(merger.gone.contains) ?? false }
 
-    private func state(at time: Time) -> RestoreRules.State { time == .earlier ? merger.earlier : merger.latest }
+    private func stored(_ key: String, at time: Time) -> [UInt8]? {
+        if time == .restored, let change = written[TextKey(key)] { return change.value }
+        return (time == .latest ? merger.latest : merger.earlier).rows[TextKey(key)]
+    }
 }

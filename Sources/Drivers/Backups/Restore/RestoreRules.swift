@@ -1,3 +1,4 @@
+import AccessReview
 import Encryption
 import EventModel
 import SansIO
@@ -28,10 +29,14 @@ package struct RestoreRules {
     /// The accounts that the identities in a store name.
     package typealias Hosting = (any OfflineStore) throws -> Set<AccountID>
 
+    /// Describes the access in rows whose times are all the same state.
+    package typealias Survey = (RestoredRows) throws -> StoredAccess
+
     let tables: [StoredTable]
     let reader: OfflineReader?
     private let amendments: [any RestoreAmendment]
     private let hosted: Hosting
+    package var survey: Survey = { _ in StoredAccess() }
 
     /// Without a `reader`, the rules fail if they need the content of an encrypted row.
     package init(
@@ -94,6 +99,19 @@ package struct RestoreRules {
         state.accounts = try hosted(store)
         state.isEncrypted = try store.value(at: EncryptedStore.stateKey) != nil
         return state
+    }
+
+    package func access(in state: State) throws -> StoredAccess {
+        try survey(RestoredRows(StateMerger(rules: self, latest: state, earlier: state), changes: []))
+    }
+
+    /// What a store changes of the access in the latest state. The rows of an account that it does not host give none.
+    package func change(from latest: State, to store: any OfflineStore) throws -> AccessChange {
+        let restored: State = try latestState(of: store)
+        // The store of a single node of 0.5.0 or earlier may name no accounts.
+        let knowsAccounts: Bool = !restored.accounts.isEmpty || !latest.accounts.isEmpty
+        let served: (AccountID) -> Bool = { !knowsAccounts || restored.accounts.contains($0) }
+        return try access(in: restored).limited(to: served).replacing(access(in: latest).limited(to: served))
     }
 
     /// Changes an earlier store in one write. Returns what the operator should know about the difference.

@@ -13,6 +13,8 @@ struct StateMerger {
     let earlier: RestoreRules.State
     /// Those of both states, in order.
     let keys: [String]
+    /// The accounts that are hosted no more.
+    let gone: Set<AccountID>
 
     private static let accessKeys: String = "iam-key/"
     private static let customerKeys: String = "kms-key/"
@@ -22,11 +24,10 @@ struct StateMerger {
         self.latest = latest
         self.earlier = earlier
         keys = Set(latest.rows.keys).union(earlier.rows.keys).sorted().map(\.wrappedValue)
+        gone = earlier.accounts.subtracting(latest.accounts)
     }
 
     var canRead: Bool { rules.reader != nil || !earlier.isEncrypted }
-
-    var gone: Set<AccountID> { earlier.accounts.subtracting(latest.accounts) }
 
     /// The row of an erased data key outlasts the deletion of its customer key, but not a purge.
     private var purged: Set<AccountID> {
@@ -115,7 +116,11 @@ struct StateMerger {
     }
 
     func plaintext(at key: String, in state: RestoreRules.State) throws(StoreError) -> [UInt8]? {
-        guard let stored = state.rows[TextKey(key)] else { return nil }
+        try plaintext(of: state.rows[TextKey(key)], at: key)
+    }
+
+    func plaintext(of stored: [UInt8]?, at key: String) throws(StoreError) -> [UInt8]? {
+        guard let stored else { return nil }
         guard stored.withUnsafeBytes(StoredPayload.isEncrypted) else { return stored }
         guard let reader = rules.reader else { throw Self.lackOfKey(for: key) }
         guard let bytes = reader.open(stored, at: .configuration(key)) else {

@@ -43,6 +43,19 @@ package final class PromotionLock: Sendable {
         try PromotionLock("\(data)/lock", LOCK_EX)
     }
 
+    /// Keeps the member of a cell from starting, but lets its log be read; nil while it runs.
+    package static func member(in data: String) throws(PromotionFailure) -> PromotionLock? {
+        try PromotionLock("\(data)/cell/lock", LOCK_SH)
+    }
+
+    /// Whether a node has used a directory, and does not do so now. It creates no file there.
+    package static func isStopped(_ data: String) -> Bool {
+        let file: Int32 = open("\(data)/lock", O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        guard file >= 0 else { return false }
+        defer { close(file) }
+        return flock(file, LOCK_SH | LOCK_NB) == 0
+    }
+
     /// Whether a promotion waits. A follower then polls once more, closes the store, and ends.
     package static func isRequested(in data: String) -> Bool {
         do { return try PromotionLock("\(data)/\(requestName)", LOCK_SH) == nil } catch { return false }

@@ -1,3 +1,4 @@
+import AccessReview
 import EmbeddedStore
 import EventModel
 import SansIO
@@ -57,7 +58,9 @@ extension OffsiteRestore {
         // A promoted cell may have completed its first checkpoint in between.
         guard past.chain.point.incarnation <= latest.chain.point.incarnation else { return (past, []) }
         let absent: AccountsWithoutData = AccountsWithoutData(homes: homesElsewhere, time: past.chain.point.time)
-        return (past, try past.change { try rules.carry(access, into: $0, adding: [absent]) })
+        let notes: [String] = try past.change { try rules.carry(access, into: $0, adding: [absent]) }
+        try review(past.change { try rules.change(from: access, to: $0) })
+        return (past, notes)
     }
 
     /// Whether the bucket can supply a later state than that of a chain. The data does not need it, so damage is a warning.

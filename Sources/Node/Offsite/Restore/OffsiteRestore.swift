@@ -1,3 +1,4 @@
+import AccessReview
 import EmbeddedStore
 import Encryption
 import EventModel
@@ -15,6 +16,8 @@ package final class OffsiteRestore {
     package var settle: (StandbyStore) throws -> [ConfigurationChange] = { _ in [] }
     /// Given the bucket's latest store and its time, returns the access of a still later state, if one is known elsewhere.
     package var laterAccess: (StandbyStore, Timestamp) throws -> RestoreRules.State? = { _, _ in nil }
+    /// Gets what an earlier state changes of the latest access. If it throws, the copy cannot be promoted.
+    package var review: (AccessChange) throws -> Void = { _ in }
     /// The accounts whose data of the wanted time another cell has, with that cell. They are suspended in the restored store.
     package var homesElsewhere: [AccountID: String] = [:]
 

@@ -21,10 +21,13 @@ package struct StoredIdentities {
         ConfigurationChange(key: CellState.formerCopyRow, value: nil)
     }
 
-    package init(in store: any OfflineStore) throws {
-        state = try CellState(rows: store.cellStateRows())
+    package init(in store: any OfflineStore) throws { try self.init(rows: store.cellStateRows()) }
+
+    init(rows: [ConfigurationEntry]) throws {
+        state = try CellState(rows: rows)
         areInFile = state.entries[CellState.membersKey] == nil && !state.hasAdoptedFiles
-        mirrored = areInFile ? try store.value(at: CellState.formerCopyRow).map { try CanonicalJSON.decode($0) } : nil
+        let copy: [UInt8]? = rows.first { $0.key == CellState.formerCopyRow }?.value
+        mirrored = areInFile ? try copy.map { try CanonicalJSON.decode($0) } : nil
     }
 
     /// Whether a cell has used a store last. A single node removes the entry of the members.

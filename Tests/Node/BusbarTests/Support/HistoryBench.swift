@@ -106,7 +106,12 @@ final class HistoryBench {
 
     /// Restores the backup with the log. Returns what the command says, and the queues in the restored store.
     func restore(until time: Timestamp? = nil, log: String? = nil) throws -> (lines: [String], keys: [String]) {
-        var pipeline = RestorePipeline(.directory(backup, log: log ?? member), into: data, node: nil)
+        var pipeline = RestorePipeline(
+            .directory(backup, log: log ?? member),
+            into: data,
+            node: nil,
+            consent: .reporting
+        )
         pipeline.until = time
         let lines = try pipeline.run().lines
         let store = try StandbyStore.open(configuration: EmbeddedStoreConfiguration(directory: data))

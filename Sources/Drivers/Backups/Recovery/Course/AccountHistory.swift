@@ -12,6 +12,13 @@ package struct AccountHistory: Codable, Equatable, Sendable {
     package let earlier: [String: String]
     /// Those that it hosts.
     package let latest: [String: String]
+    /// The access in the restored store, and at the end of the backup. Only the plan needs them, so they are not stored.
+    package var restoredAccess: StoredAccess = .init()
+    package var latestAccess: StoredAccess = .init()
+
+    private enum CodingKeys: String, CodingKey {
+        case earlier, latest
+    }
 
     package init(earlier: [String: String], latest: [String: String]) {
         self.earlier = earlier
@@ -34,10 +41,13 @@ extension RestoreRules {
             return try plaintext(at: key, in: restored).flatMap { JSONObject(untrusted: $0) }?["phase"]?.string
                 != "leaving"
         }
-        return AccountHistory(
+        var history = AccountHistory(
             earlier: try accessDigests(of: kept, in: restored),
             latest: try accessDigests(of: Array(latest.accounts), in: latest)
         )
+        history.restoredAccess = try access(in: restored)
+        history.latestAccess = try access(in: latest)
+        return history
     }
 
     private func accessDigests(of accounts: [AccountID], in state: State) throws -> [String: String] {

@@ -1,3 +1,4 @@
+import AccessReview
 import EventModel
 
 /// What becomes of the accounts that have moved, come or gone after the time to which cells go back.
@@ -12,7 +13,7 @@ package struct AccountFates: Equatable, Sendable {
         package let holder: String
     }
 
-    /// They go back to their data. That changes nobody's access, because both cells have the same access rows.
+    /// They go back to their data. Both cells have the same access rows, but their resources may differ.
     package private(set) var returns: [Move] = []
     /// They stay without data, because a return would undo later changes of their access, or needs the issuing cell.
     package private(set) var stranded: [Move] = []
@@ -20,6 +21,8 @@ package struct AccountFates: Equatable, Sendable {
     package private(set) var empty: [String: [String]] = [:]
     /// By cell: those whose data it has, and that no recovered cell hosts.
     package private(set) var unserved: [String: [String]] = [:]
+    /// What the cells will allow that their latest states did not.
+    package private(set) var gains: [String] = []
 
     /// `histories` are by cell. `canGrant` says that the issuing cell is among them.
     package init(_ histories: [String: AccountHistory], canGrant: Bool) {
@@ -44,6 +47,20 @@ package struct AccountFates: Equatable, Sendable {
                 if canGrant, isSame, isCertain { returns.append(move) } else { stranded.append(move) }
             }
         }
+        gains = change(in: histories).gains
+    }
+
+    /// An account that returns is compared with its state in its later cell.
+    private func change(in histories: [String: AccountHistory]) -> AccessChange {
+        var restored: StoredAccess = .init()
+        var latest: StoredAccess = .init()
+        for (cell, history) in histories {
+            let hosts: (AccountID) -> Bool = { history.latest[$0.description] != nil }
+            let regained: [String] = returns.filter { $0.home == cell }.map(\.account)
+            restored.merge(history.restoredAccess.limited { hosts($0) || regained.contains($0.description) })
+            latest.merge(history.latestAccess.limited(to: hosts))
+        }
+        return restored.replacing(latest)
     }
 
     /// The accounts that a cell hosts without their data, and the cell that has that data.
@@ -61,6 +78,7 @@ package struct AccountFates: Equatable, Sendable {
             "The later move of \(Self.naming(moves.map(\.account))) to \(moves[0].holder) is undone: \(moves[0].home) "
                 + "serves the data of that time, with the latest keys"
         }
+        plan.add(gains: gains)
         plan.losses = Self.byRoute(stranded).map { moves in
             "\(moves[0].holder) suspends \(Self.naming(moves.map(\.account))): after a later move, it has no data. "
                 + "\(moves[0].home) has the only copy of that time: do not purge it. To serve it, see \"Accounts that have "

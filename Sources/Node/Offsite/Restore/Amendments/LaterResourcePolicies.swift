@@ -10,7 +10,7 @@ import StorePorts
 
 /// A resource policy goes back with its resource. It keeps only the Allows of both times, and gets the Denies of both.
 struct LaterResourcePolicies: RestoreAmendment {
-    private struct Table {
+    struct Table {
         let prefix: String
         let noun: String
         /// The fields that lead to the policy's text, in this row or another one.
@@ -32,7 +32,7 @@ struct LaterResourcePolicies: RestoreAmendment {
         var deleted: [String] = []
     }
 
-    private let tables: [Table] = [
+    let tables: [Table] = [
         Table(
             prefix: QueueKey.configurationPrefix,
             noun: "queue",
@@ -50,8 +50,7 @@ struct LaterResourcePolicies: RestoreAmendment {
             noun: "bus",
             paths: { _ in [["policy"]] },
             blank: { key, latest in
-                guard key.hasSuffix("/" + BusAddress.defaultName) else { return nil }
-                return JSONObject(latest.members.filter { $0.key == "created" || $0.key == "modified" })
+                key.hasSuffix("/" + BusAddress.defaultName) ? latest.blankBus : nil
             }
         ),
         Table(prefix: StoredTable(DeliveryPart.self).prefix, noun: "log destination", paths: { _ in [["policy"]] }),
@@ -79,7 +78,10 @@ struct LaterResourcePolicies: RestoreAmendment {
         }
         return Self.note("Policies that stay without the Allows that were withdrawn later", findings.narrowed)
             + Self.note("Policies that keep their later Denies, as statements \(DenySet.name)N", findings.denying)
-            + Self.note("Resources that were deleted later, and have their policies of that time", findings.deleted)
+            + Self.note(
+                "Resources that were deleted later, and have their policies of that time for their own accounts",
+                findings.deleted
+            )
     }
 
     private func amend(_ key: String, of table: Table, in rows: inout RestoredRows, noting findings: inout Findings)
@@ -87,9 +89,7 @@ struct LaterResourcePolicies: RestoreAmendment {
     {
         let name: String = "\(table.noun) \(key.dropFirst(table.prefix.count))"
         guard rows.exists(key, at: .latest) || table.identity != nil && !rows.hasLeft(ownerOf: key) else {
-            guard rows.canRead, let row = try rows.object(key, at: .earlier) else { return }
-            if table.paths(row).contains(where: { Self.text(at: $0, in: row) != nil }) { findings.deleted.append(name) }
-            return
+            return try amendDeleted(key, of: table, in: &rows, noting: &findings)
         }
         guard rows.exists(key, at: .earlier) || table.blank(key, [:]) != nil,
             let latest = try rows.exists(key, at: .latest) ? rows.object(key, at: .latest) : JSONObject([]),
@@ -110,7 +110,7 @@ struct LaterResourcePolicies: RestoreAmendment {
             if let narrowed { text = narrowed.isEmpty ? nil : DenySet.policy(text, with: narrowed) }
             if !missing.isEmpty { text = missing.added(to: text) }
             if text == nil, later != nil, let service = table.openService { text = Self.closed(service) }
-            row = Self.setting(path[...], to: text, in: row)
+            row[path: path] = text.map(JSONValue.string)
             if let field = table.revision {
                 // The text may be that of neither time, so a revision that a client has read must not match.
                 let last: String = latest[field]?.string ?? row[field]?.string ?? ""
@@ -124,6 +124,34 @@ struct LaterResourcePolicies: RestoreAmendment {
         if isNarrowed || isDenying { try rows.write(JSONValue.object(row).bytes, at: key) }
     }
 
+    /// The last policy of a deleted resource is unknown, so it admits no other account.
+    private func amendDeleted(
+        _ key: String,
+        of table: Table,
+        in rows: inout RestoredRows,
+        noting findings: inout Findings
+    )
+        throws(StoreError)
+    {
+        guard !rows.hasLeft(ownerOf: key), let address = RowAddress(key),
+            let former = try rows.object(key, at: .earlier)
+        else { return }
+        var row: JSONObject = former
+        for path in table.paths(row) {
+            guard let text = Self.text(at: path, in: row),
+                let kept = Outsiders.removing(from: text, besides: address.account)
+            else { continue }
+            let rest: String? = kept.isEmpty ? table.openService.map(Self.closed) : DenySet.policy(text, with: kept)
+            row[path: path] = rest.map(JSONValue.string)
+        }
+        if table.paths(former).contains(where: { Self.text(at: $0, in: former) != nil }) {
+            findings.deleted.append(address.title(table.noun))
+        }
+        guard row != former else { return }
+        findings.narrowed.append(address.title(table.noun))
+        try rows.write(JSONValue.object(row).bytes, at: key)
+    }
+
     /// A policy that allows nothing and denies no real action. Without one, the rules of the account would be admitted.
     private static func closed(_ service: String) -> String {
         let statement: JSONObject = [
@@ -134,17 +162,6 @@ struct LaterResourcePolicies: RestoreAmendment {
     }
 
     private static func text(at path: [String], in row: JSONObject) -> String? {
-        let value: JSONValue? = path.reduce(JSONValue.object(row)) { $0?.object?[$1] }
-        return value?.string.flatMap { $0.isEmpty ? nil : $0 }
-    }
-
-    private static func setting(_ path: ArraySlice<String>, to text: String?, in object: JSONObject) -> JSONObject {
-        guard let field = path.first else { preconditionFailure("a policy is in a field") }
-        var result: JSONObject = object
-        result[field] =
-            path.count == 1
-            ? text.map(JSONValue.string)
-            : .object(setting(path.dropFirst(), to: text, in: object[field]?.object ?? [:]))
-        return result
+        row[path: path]?.string.flatMap { $0.isEmpty ? nil : $0 }
     }
 }

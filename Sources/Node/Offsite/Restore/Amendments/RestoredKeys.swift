@@ -41,8 +41,7 @@ struct RestoredKeys: RestoreAmendment {
 extension ResourceKey {
     /// The key of a row is `KIND/REGION/ACCOUNT/NAME`.
     init?(row key: String, of record: any ResourceRecord.Type) {
-        let parts: [String] = key.split(separator: "/", maxSplits: 3).map(String.init)
-        guard parts.count == 4, let account = AccountID(parts[2]) else { return nil }
-        self.init(record.kind, region: parts[1], account: account, name: parts[3])
+        guard let address = RowAddress(key) else { return nil }
+        self.init(record.kind, region: address.region, account: address.account, name: address.name)
     }
 }
