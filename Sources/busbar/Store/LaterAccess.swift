@@ -42,8 +42,8 @@ struct LaterAccess {
     ]
     /// Where accounts are hosted. An account must stay with its data.
     private static let hostingRows: [String] = ["move/", "identity/", "cell-state/", "grant/", "leader/group/"]
-    /// The marks of deleted secrets and of deactivated keys, which hold wherever the accounts are.
-    private static let revocationRows: [String] = ["revoked/", "inactive/", "withheld/"].map {
+    /// The marks of deleted secrets, deactivated keys and what files have suspended, which hold wherever the accounts are.
+    private static let revocationRows: [String] = ["revoked/", "inactive/", "withheld/", "suspended/"].map {
         "cell-state/entry/" + $0
     }
 

@@ -243,8 +243,8 @@ import Testing
         #expect(AccountFates(["hub": home, "hub-b": holder], canGrant: false).gains == [])
     }
 
-    @Test func theEntriesOfTheCellStateStayLatest() throws {
-        let key = "cell-state/entry/suspended/a"
+    @Test(arguments: ["cell-state/entry/suspended/a", "iam-former-name/global/111111111111/user/u"])
+    func suspensionsAndFormerNamesStayLatest(key: String) throws {
         #expect(try restore([:], over: [key: [0x31]]).store.value(at: key) == [0x31])
     }
 

@@ -42,7 +42,7 @@ package struct AccessSurvey {
         for key in ["identity/", "cell-state/"].flatMap(rows.keys) {
             entries.append(ConfigurationEntry(key: key, value: try rows.bytes(key, at: .latest) ?? [], revision: 1))
         }
-        self.init(of: try StoredIdentities(rows: entries).file)
+        self.init(of: try StoredIdentities(rows: entries).inForce)
         for key in rows.keys(under: StoredTable(IAMAccessKey.self).prefix) {
             guard let address = RowAddress(key) else { continue }
             if rows.canRead, try rows.object(key, at: .latest).flatMap(IAMAccessKey.init)?.status != .active {

@@ -43,8 +43,10 @@ package struct StoredIdentities {
         return Set(paths.filter { $0.count == 2 && kinds.contains($0[0]) }.compactMap { AccountID($0[1]) })
     }
 
-    /// As an identity file has them.
-    package var file: IdentityFile { get throws { try mirrored ?? IdentityFile(entries: state.entries) } }
+    /// As an identity file has them, without the keys and principals that a file has suspended.
+    var inForce: IdentityFile {
+        get throws { try mirrored ?? IdentityFile(entries: state.entries.filter { !state.isSuspended($0.key) }) }
+    }
 
     /// Gives an identity file the copy that the store has, and keeps its former content beside it. Returns whether it was replaced.
     @discardableResult
