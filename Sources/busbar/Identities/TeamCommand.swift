@@ -1,3 +1,4 @@
+import AccessReview
 import AdminAPI
 import ArgumentParser
 import EventModel
@@ -19,7 +20,7 @@ struct TeamCommand: AsyncParsableCommand {
 
         static let scope: CommandScope = .account
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Create or replace a team.",
+            abstract: "Create a team, or replace what the options name.",
             discussion: scope.help(
                 "A person needs one of the groups, or one of the subjects. The setting `issuers` names the provider."
             )
@@ -33,30 +34,39 @@ struct TeamCommand: AsyncParsableCommand {
         var group: [String] = []
         @Option(help: "The claim `sub` of one person's token. Repeat it for further people.")
         var subject: [String] = []
+        @Flag(help: "Remove the team's groups.")
+        var noGroups: Bool = false
+        @Flag(help: "Remove the team's subjects.")
+        var noSubjects: Bool = false
         @Option(
-            help: "What they may do. read-only shows no payloads. With custom, the account gives the role its policies."
+            help: """
+                What they may do. A new team is read-only, which shows no payloads. With custom, the account gives the role its \
+                policies.
+                """
         )
-        var access: Access = .readOnly
-        @Option(help: "The longest session, in hours from 1 to 12.")
-        var sessionHours: Int = 1
+        var access: Access?
+        @Option(help: "The longest session, in hours from 1 to 12. A new team has 1.")
+        var sessionHours: Int?
+        @Flag(help: "Do not ask before further people get access that --access does not name.")
+        var yes: Bool = false
         @Flag(help: "Print the team as JSON.")
         var json: Bool = false
         @OptionGroup var node: AdminOptions
 
         func validate() throws {
-            guard group.isEmpty, subject.isEmpty else { return }
-            throw ValidationError("Say who is in the team, with --group or --subject.")
+            guard noGroups && !group.isEmpty || noSubjects && !subject.isEmpty else { return }
+            throw ValidationError("Groups or subjects cannot be both set and removed.")
         }
 
         func cells(in group: LocalGroup) throws -> [GroupCell] { [try group.host(of: account)] }
 
         func run() async throws {
-            try AccountID.argument(account)
-            let input: TeamInput = try .with {
-                ($0.account, $0.name, $0.groups, $0.subjects) = (account, name, group, subject)
-                ($0.access, $0.sessionHours) = (access.rawValue, sessionHours)
-            }
-            let view: PutTeamView = try node.client().call(\.putTeam, input)
+            let client: AdminClient = try node.client()
+            let teams: [TeamsView.Team] = try client.call(\.teams, AccountID.argument(account)).teams
+            let present: TeamsView.Team? = teams.first { $0.name.lowercased() == name.lowercased() }
+            let input: TeamInput = try input(after: present)
+            try Confirmation.review(change(from: present, to: input), yes: yes)
+            let view: PutTeamView = try client.call(\.putTeam, input)
             if view.isFirstRole {
                 StandardStreams.say(
                     "This is the first role of account \(account). From now on, its new targets, schedules, pipes and "
@@ -68,6 +78,35 @@ struct TeamCommand: AsyncParsableCommand {
             for line in TextTable.lines([["role", view.team.role], ["people", TeamCommand.people(of: view.team)]]) {
                 print(line)
             }
+        }
+
+        private func input(after present: TeamsView.Team?) throws -> TeamInput {
+            var team: TeamInput = try .with {
+                $0.account = account
+                $0.name = name
+            }
+            team.groups = group.isEmpty && !noGroups ? present?.groups ?? [] : group
+            team.subjects = subject.isEmpty && !noSubjects ? present?.subjects ?? [] : subject
+            team.access = access?.rawValue ?? present?.access ?? Access.readOnly.rawValue
+            team.sessionHours = sessionHours ?? max((present?.sessionSeconds ?? 0) / 3_600, 1)
+            guard team.groups != [] || team.subjects != [] else {
+                throw ValidationError("Say who is in the team, with --group or --subject.")
+            }
+            return team
+        }
+
+        /// Further people ask for read-only access, unless `--access` names another.
+        private func change(from present: TeamsView.Team?, to team: TeamInput) -> AccessChange {
+            func entries(_ groups: [String]?, _ subjects: [String]?, _ access: String?) -> Set<AccessEntry> {
+                let people: [String] = (groups ?? []).map { "group \($0)" } + (subjects ?? []).map { "subject \($0)" }
+                return Set(people.map { AccessEntry(.right, holder: $0, item: "\(access ?? "") access to account \(account)") })
+            }
+            let named: Set<AccessEntry> = entries(team.groups, team.subjects, (access ?? .readOnly).rawValue)
+            return AccessChange(
+                before: entries(present?.groups, present?.subjects, present?.access),
+                after: entries(team.groups, team.subjects, team.access),
+                request: AccessRequest(adds: named, replaces: [.init(.right)])
+            )
         }
     }
 

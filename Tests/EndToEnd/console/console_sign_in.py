@@ -95,6 +95,8 @@ for node in (leader, east):
     busbar(node, "config", "set", "issuers", json.dumps(issuers))
 busbar(leader, "iam", "team", "put", A, "shop", status=64, says="--group or --subject")
 busbar(leader, "iam", "team", "put", A, "shop", "--group", "shop", "--access", "full")
+busbar(leader, "iam", "team", "put", A, "shop", "--subject", "u-eve", status=64, says="Gain: subject u-eve gets full access")
+busbar(leader, "iam", "team", "put", A, "shop", "--session-hours", "1", says="with full access")
 equal(leader.get(f"/iam/{A}")["placeholderRoles"], "any")
 busbar(east, "iam", "team", "put", B, "billing", "--group", "finance", "--subject", "u-ada")
 equal([team["subjects"] for team in json.loads(busbar(east, "iam", "team", "list", B, "--json"))["teams"]], [["u-ada"]])

@@ -100,14 +100,21 @@ def test_a_reload_takes_a_secret_from_the_environment_file():
 def test_a_key_that_was_activated_just_before_a_crash_can_be_deactivated():
     key = pathlib.Path(harness.WORK, "sealing.key")
     key.write_text("ab" * 32)
-    node = start(identities={"file": os.path.join(harness.WORK, "identities.json"), "sealingKeyFile": str(key)})
+    node = nodes.Node("home", "home-1", [A])
+    # The latest changes of a member are only in the log of its cell.
+    node.extra["cell"] = {"name": "home", "members": {"home-1": node.peer_address}}
+    node.extra["identities"] = {"file": os.path.join(harness.WORK, "identities.json"), "sealingKeyFile": str(key)}
+    nodes.issue([node])
+    node.start()
     ask(node, "key", "deactivate", ROOT["id"])
     node.stop()
     node.start()
     ask(node, "key", "activate", ROOT["id"])
     node.kill()
     busbar("key", "deactivate", ROOT["id"], "--config", os.path.join(node.directory, "busbar.yaml"))
-    assert not works(node.start(), ROOT["id"], ROOT["secret"])
+    node.start()
+    assert ask(node, "key", "list").split()[:2] == [ROOT["id"], "inactive"]
+    assert not works(node, ROOT["id"], ROOT["secret"])
 
 
 def test_a_network_keeps_what_a_command_does_not_name(node):
