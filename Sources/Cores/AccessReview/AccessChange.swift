@@ -18,11 +18,11 @@ package struct AccessChange: Equatable, Sendable {
 
     package let added: Set<AccessEntry>
     package let removed: Set<AccessEntry>
-    private let request: AccessRequest
+    private let request: AccessIntent
     /// What the request takes away, but the state after the change still allows.
     private let unapplied: [String]
 
-    package init(before: Set<AccessEntry>, after: Set<AccessEntry>, request: AccessRequest) {
+    package init(before: Set<AccessEntry>, after: Set<AccessEntry>, request: AccessIntent) {
         added = after.subtracting(before)
         removed = before.subtracting(after)
         self.request = request

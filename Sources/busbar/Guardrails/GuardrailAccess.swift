@@ -19,10 +19,10 @@ enum GuardrailAccess {
                 if isKept { after.insert(limit) }
             }
         }
-        let request = AccessRequest(
+        let request = AccessIntent(
             adds: Set(edit.attaching.map(entry)),
             removes: Set(edit.detaching.map(entry)),
-            replaces: edit.document == nil ? [] : [AccessRequest.Scope(.limit)]
+            replaces: edit.document == nil ? [] : [AccessIntent.Scope(.limit)]
         )
         return AccessChange(before: before, after: after, request: request)
     }
@@ -69,7 +69,7 @@ enum GuardrailAccess {
         return AccessChange(before: before, after: after, request: placing)
     }
 
-    private static let placing = AccessRequest(replaces: [AccessRequest.Scope(.attachment)])
+    private static let placing = AccessIntent(replaces: [AccessIntent.Scope(.attachment)])
 
     private static func entries(of account: AccountID, in place: OrganizationPlace?, under guardrails: [Guardrail])
         -> Set<AccessEntry>

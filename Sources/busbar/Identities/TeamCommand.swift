@@ -99,13 +99,15 @@ struct TeamCommand: AsyncParsableCommand {
         private func change(from present: TeamsView.Team?, to team: TeamInput) -> AccessChange {
             func entries(_ groups: [String]?, _ subjects: [String]?, _ access: String?) -> Set<AccessEntry> {
                 let people: [String] = (groups ?? []).map { "group \($0)" } + (subjects ?? []).map { "subject \($0)" }
-                return Set(people.map { AccessEntry(.right, holder: $0, item: "\(access ?? "") access to account \(account)") })
+                return Set(
+                    people.map { AccessEntry(.right, holder: $0, item: "\(access ?? "") access to account \(account)") }
+                )
             }
             let named: Set<AccessEntry> = entries(team.groups, team.subjects, (access ?? .readOnly).rawValue)
             return AccessChange(
                 before: entries(present?.groups, present?.subjects, present?.access),
                 after: entries(team.groups, team.subjects, team.access),
-                request: AccessRequest(adds: named, replaces: [.init(.right)])
+                request: AccessIntent(adds: named, replaces: [.init(.right)])
             )
         }
     }

@@ -112,8 +112,8 @@ struct GrantEdit {
         return entries
     }
 
-    private func request(from former: Set<AccessEntry>) -> AccessRequest {
-        var request = AccessRequest()
+    private func request(from former: Set<AccessEntry>) -> AccessIntent {
+        var request = AccessIntent()
         for holder in holders {
             let words = GrantEntries(holder: holder)
             guard let limits = limitRequest else {

@@ -33,7 +33,7 @@ struct AccessChangeTests {
     }
 
     @Test func aReplacementNeedsConsentOnlyForItsGains() {
-        let request = AccessRequest(replaces: [.init(.share, holder: "account B")])
+        let request = AccessIntent(replaces: [.init(.share, holder: "account B")])
         #expect(AccessChange(before: [total, email], after: [total], request: request).verdict == .apply)
         let wider = AccessChange(before: [total], after: [email], request: request)
         #expect(wider.verdict == .needsConsent(gains: ["account B gets the field detail.email"]))

@@ -25,8 +25,8 @@ extension CellState {
         let adds = Set(after.filter { isNamed($0.key, withValue: true) }.values)
         let removes = Set(before.filter { isNamed($0.key, withValue: false) }.values).subtracting(adds)
         // A revoked secret ends each key that has it, and an account ends all that is in it.
-        let replaces: Set<AccessRequest.Scope> = [.init(.credential), .init(.role)]
-        let request = AccessRequest(adds: adds, removes: removes, replaces: replaces)
+        let replaces: Set<AccessIntent.Scope> = [.init(.credential), .init(.role)]
+        let request = AccessIntent(adds: adds, removes: removes, replaces: replaces)
         switch AccessChange(before: Set(before.values), after: Set(after.values), request: request).verdict {
         case .apply: return nil
         case .refuse(let reasons): return reasons.joined(separator: "; ")

@@ -35,7 +35,7 @@ package struct NetworkEntry: Equatable {
         for part in Part.allCases where part != .ports && !setting.contains(part) { asked.fields[part.rawValue] = nil }
         var staying: NetworkEntry = self
         staying.fields["accounts"] = Self.list(accounts.filter { former?.accounts.contains($0) == true })
-        let request = AccessRequest(
+        let request = AccessIntent(
             adds: asked.access(named: name).union(staying.access(named: name)),
             removes: removing.contains(.publicHosts) ? before.filter(\.kind.restricts) : [],
             replaces: [.init(.network), .init(.limit)]

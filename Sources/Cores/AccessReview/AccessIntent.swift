@@ -1,7 +1,7 @@
 import SansIO
 
 /// What a command, a file or a restore names. ``AccessChange`` compares it with what the change really does.
-package struct AccessRequest: Equatable, Sendable {
+package struct AccessIntent: Equatable, Sendable {
     /// All entries of a kind, or only those of one holder.
     package struct Scope: Hashable, Sendable {
         private let kind: AccessEntry.Kind
@@ -28,7 +28,7 @@ package struct AccessRequest: Equatable, Sendable {
     }
 
     /// A restore or an earlier file, which sets all access and asks for none in particular. So each of its gains needs consent.
-    package static let replacingAll: AccessRequest = AccessRequest(
+    package static let replacingAll: AccessIntent = AccessIntent(
         replaces: Set(AccessEntry.Kind.allCases.map { Scope($0) })
     )
 
