@@ -15,10 +15,10 @@ from pathlib import Path
 import fuzzing
 import lint
 import processes
+import records
 import sanitizers
 from execution import Executor
 from options import Options, parse
-from passes import Passes
 from results import Report, Result
 from scenarios import Pytest
 from selection import (
@@ -29,6 +29,7 @@ from selection import (
     swift_targets,
     target_of,
 )
+from slices import GATE_MARKERS, Kind, gate_of
 from tiers import CORE_TARGETS, Tier, left_out_by_core
 
 ROOT: Path = Path(__file__).resolve().parents[2]
@@ -39,8 +40,9 @@ CORES: int = len(os.sched_getaffinity(0))
 # Scenarios wait much of their time, and each has several nodes in memory.
 SCENARIO_WORKERS: int = min(2 * CORES, 12)
 PROGRAM: list[str] = [f"{ROOT}/.build/debug/busbarPackageTests.xctest", "--testing-library", "swift-testing"]
+BENCHMARK_BUILD: list[str] = ["build", "debug", "--package-path", "Tests/Benchmarks"]
 # Upgrades start from this commit.
-LAST_RELEASE: str = (ROOT / "Tests/Runner/last-release.txt").read_text().strip()
+LAST_RELEASE: str = (ROOT / records.LAST_RELEASE).read_text().strip()
 
 
 def backtrace_options() -> str:
@@ -63,9 +65,6 @@ class Run:
         is_slow = options.long or options.filter or options.swift_arguments or options.sanitize
         self.timeout: int = options.timeout or (3600 if is_slow else 600)
         self.is_building: bool = False
-        self.passes: Passes | None = Passes(options.passes, ROOT) if options.passes else None
-        # The names of the results on which no test depends.
-        self.independent: set[str] = set()
 
     @contextlib.contextmanager
     def phase(self, name: str) -> Iterator[None]:
@@ -106,31 +105,12 @@ class Run:
         """Calls a function of steps.sh."""
         return self.command(" ".join(words), STEPS, *words)
 
-    def pending(self, tests: list[str]) -> list[str]:
-        """Leaves out the scenarios, fuzzers or runs of the soak test that have passed with the same files."""
-        return self.passes.pending({test: [test] for test in tests}) if self.passes else tests
-
-    def pending_swift_tests(self, tests: list[str]) -> list[str]:
-        """Swift tests pass by target."""
-        if not self.passes:
-            return tests
-        targets: dict[str, list[str]] = {}
-        for test in tests:
-            targets.setdefault(target_of(test), []).append(name_of(test))
-        pending: list[str] = self.passes.pending(targets)
-        return [test for test in tests if target_of(test) in pending]
-
-    @contextlib.contextmanager
-    def independently(self) -> Iterator[None]:
-        """For checks whose failure does not void the tests beside them."""
-        count: int = len(self.report.results)
-        try:
-            yield
-        finally:
-            self.independent |= {result.name for result in self.report.results[count:]}
+    def in_slice(self, tests: list[str]) -> list[str]:
+        """Leaves out the tests of other slices. The source location of a Swift test does not count."""
+        return [test for test in tests if not self.options.slice or self.options.slice.includes(name_of(test))]
 
     def require_selection(self) -> None:
-        if not self.report.results and not (self.passes and self.passes.reused):
+        if not self.report.results:
             self.fail("selection", "no test matches")
 
     def run(self) -> None:
@@ -152,6 +132,11 @@ class Run:
         if options.fuzz:
             self.run_fuzzers(options.fuzz)
             return
+        if options.slice and options.slice.kind is Kind.BENCHMARKS:
+            with self.phase("build"):
+                if self.step(*BENCHMARK_BUILD):
+                    self.report.results.append(Result("benchmark build", "passed"))
+            return
         with self.shifted_clock():
             if options.sanitize:
                 self.run_with_sanitizers()
@@ -160,8 +145,8 @@ class Run:
             else:
                 self.run_tests()
         if options.long and options.selects_everything and not options.sanitize:
-            with self.independently(), self.phase("benchmark and fuzz builds"):
-                self.step("build", "debug", "--package-path", "Tests/Benchmarks")
+            with self.phase("benchmark and fuzz builds"):
+                self.step(*BENCHMARK_BUILD)
                 self.step(*fuzzing.BUILD)
 
     def conclude(self) -> None:
@@ -170,16 +155,13 @@ class Run:
         if os.environ.get("CI", "").lower() in ("true", "1") and not options.lint:
             expected = ["BUSBAR_CLOCK_AHEAD_DAYS", "BUSBAR_JSONATA_CASES"] if options.long else ["--long"]
             self.report.fail_skips(expected + options.allow_skip)
-        if self.passes:
-            self.passes.record(self.report.results, self.independent)
-            if self.passes.reused:
-                self.report.left_out.append(f"{len(self.passes.reused)} that have passed with the same files: see {options.passes}/results.txt")
 
     def check_scripts(self) -> None:
         with self.attempt("script checks"):
             self.step("install_packages", "git")
             checks = {"runner tests": [sys.executable, "-B", "-m", "unittest", "discover", "-b", "-s", "Tests/Runner"]}
             checks["swift format"] = [str(STEPS), "check_formatting"]
+            checks["swift style"] = [sys.executable, "-B", "Tests/Runner/swift_style.py"]
             if self.step("install_python_tools", "lint"):
                 checks |= {name: [f"{TOOLS}/lint/bin/{name}", *words] for name, words in lint.commands(ROOT).items()}
             if self.step("install_web_linters"):
@@ -230,7 +212,7 @@ class Run:
         with contextlib.ExitStack() as running:
             running.enter_context(self.pytest(self.environment).running(scenarios, SCENARIO_WORKERS, self.report))
             if options.selects_everything and options.tier is not Tier.CORE:
-                with self.independently(), self.phase("linters"):
+                with self.phase("linters"):
                     self.check_scripts()
             if is_built and options.has_swift_tests:
                 self.run_swift_tests()
@@ -263,7 +245,7 @@ class Run:
             wanted: set[str] = set(filter(options.tier.includes, options.targets or [*swift_targets(ROOT), *map(target_of, built)]))
             if missing := wanted - {END_TO_END, *map(target_of, built)}:
                 self.fail("selection", f"the build has no tests of {', '.join(sorted(missing))}")
-            tests = self.pending_swift_tests(matching([test for test in built if target_of(test) in wanted], options.filter, options.skip))
+            tests = self.in_slice(matching([test for test in built if target_of(test) in wanted], options.filter, options.skip))
         with self.phase("Swift tests"):
             executor.run_batches(batches_of(tests), CORES + 1, self.report)
 
@@ -281,7 +263,10 @@ class Run:
             if options.exclusive:
                 exclusive: list[str] = pytest.collect("exclusive")
                 scenarios = [scenario for scenario in scenarios if (scenario in exclusive) == (options.exclusive == "only")]
-            scenarios = self.pending(scenarios)
+            if options.gate or (options.slice and options.slice.kind is Kind.SCENARIOS):
+                gate: list[str] = gate_of(scenarios, pytest.collect(GATE_MARKERS))
+                scenarios = [scenario for scenario in scenarios if (scenario in gate) == options.gate]
+            scenarios = self.in_slice(scenarios)
             if marker == Tier.CORE.value:
                 self.report.left_out = left_out_by_core(sorted(swift_targets(ROOT)), len(rest))
             if set(scenarios) & set(rest):
@@ -328,12 +313,9 @@ class Run:
 
     def run_fuzzers(self, seconds: int) -> None:
         options = self.options
-        names = matching(fuzzing.names(ROOT), options.filter, options.skip)
+        names = self.in_slice(matching(fuzzing.names(ROOT), options.filter, options.skip))
         if not names:
             self.fail("selection", "no fuzzer matches")
-            return
-        names = self.pending(names)
-        if not names:
             return
         with self.phase("build"):
             if not (options.skip_build or self.step(*fuzzing.BUILD)):
@@ -352,13 +334,13 @@ class Run:
         if options.actions != "recovery":
             self.build_last_release()
             self.soak("soak test", f"--minutes={options.soak}", *([f"--actions={options.actions}"] if options.actions else []))
+        if options.slice and options.slice.kind is Kind.SOAK:
+            return
         if options.actions in (None, "recovery") and self.step("install_minio"):
             minutes: int = options.soak if options.actions else max(options.soak // 3, 1)
             self.soak("soak test of recoveries", f"--minutes={minutes}", "--actions=recovery", "--bucket=minio")
 
     def soak(self, name: str, *arguments: str) -> None:
-        if not self.pending([name]):
-            return
         started: float = time.monotonic()
         words: list[str] = [f"{TOOLS}/python/bin/python3", "-B", "-u", f"{SCENARIOS}/soak/soak.py", *arguments]
         words += [] if self.options.seed is None else [f"--seed={self.options.seed}"]
@@ -407,7 +389,7 @@ class Run:
         pytest: Pytest = self.pytest(self.environment)
         with self.attempt("programs of the long scenarios"):
             # Some scenarios without the marker do more if they get this program, and a recorded pass must include that.
-            if (self.passes and self.options.exclusive != "only") or set(scenarios) & set(pytest.collect("former_release")):
+            if self.options.gate or self.options.slice or set(scenarios) & set(pytest.collect("former_release")):
                 self.build_last_release()
             if set(scenarios) & set(pytest.collect("release_build")):
                 self.build_for_budgets()
@@ -471,23 +453,56 @@ def resolve_programs() -> None:
             os.environ[name] = resolve_program(name, path)
 
 
-def main() -> int:
-    options = parse(sys.argv[1:], ROOT)
-    resolve_programs()
-    os.chdir(ROOT)
+def record(options: Options, outcome: records.Outcome) -> None:
+    """Records the result of a slice, or a pass of CI, if the working tree is still at the commit at which the run began."""
+    if records.clean_commit(ROOT) != outcome.commit:
+        print("The result is not recorded, because the working tree changed during the run.")
+    elif options.slice:
+        records.SliceResults(ROOT).record(options.slice, outcome)
+        print(f"The result of {options.slice.name} is in {records.SLICE_RESULTS}: commit that file.")
+    elif outcome.has_passed and not outcome.settings:
+        records.record_ci_pass(ROOT, outcome)
+
+
+def run_and_record(options: Options, is_ci: bool) -> Report:
+    commit: str | None = records.clean_commit(ROOT) if options.slice or is_ci else None
+    settings: str = " ".join([*records.changed_settings(), *(f"--allow-skip {text!r}" for text in options.allow_skip)])
+    if options.slice:
+        print(f"Slice {options.slice.name}" + ("" if commit else ": its result will not be recorded, because the working tree has changes"))
+        os.environ.update(options.slice.environment)
     os.environ["BUSBAR_TESTS"] = ",".join(targets_to_build(options))
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        if signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, signal.default_int_handler)
+    started: float = time.monotonic()
     run = Run(options)
     try:
         run.run()
     except KeyboardInterrupt:
         run.conclude()
         run.fail("deploy/test", "interrupted")
-    print(f"\n{run.report.summary()}")
-    return 1 if run.report.with_status("failed") else 0
+        return run.report
+    if commit:
+        with run.attempt("record of the result"):
+            record(options, records.Outcome.now(not run.report.with_status("failed"), commit, time.monotonic() - started, settings))
+    return run.report
+
+
+def main() -> int:
+    options = parse(sys.argv[1:], ROOT)
+    if options.slices:
+        is_ready, text = records.SliceResults(ROOT).report()
+        print(text)
+        return 0 if is_ready else 1
+    resolve_programs()
+    os.chdir(ROOT)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, signal.default_int_handler)
+    report: Report = run_and_record(options, is_ci=sys.argv[1:] == ["--all"] and os.environ.get("CI") == "true")
+    print(f"\n{report.summary()}")
+    return 1 if report.with_status("failed") else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except records.RecordError as problem:
+        sys.exit(f"deploy/test: {problem}")

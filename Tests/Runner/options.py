@@ -6,7 +6,9 @@ import re
 from pathlib import Path
 
 import sanitizers
+from records import SliceResults
 from selection import END_TO_END, SelectionError, targets_of
+from slices import SLICES, Slice
 from tiers import Tier
 
 
@@ -21,7 +23,10 @@ class Options(argparse.Namespace):
     skip: list[str]
     allow_skip: list[str]
     timeout: int | None
-    passes: Path | None
+    gate: bool
+    slices: bool
+    slice_name: str | None
+    slice: Slice | None = None
     exclusive: str | None
     soak: int | None
     seed: int | None
@@ -36,7 +41,7 @@ class Options(argparse.Namespace):
 
     @property
     def selects_everything(self) -> bool:
-        return not (self.targets or self.filter or self.skip or self.swift_arguments)
+        return not (self.targets or self.filter or self.skip or self.swift_arguments or self.slice)
 
     @property
     def tier(self) -> Tier:
@@ -67,6 +72,20 @@ def pattern(text: str) -> str:
         raise argparse.ArgumentTypeError(f"'{text}' is not a regular expression: {error}") from error
 
 
+def parse_slice(parser: argparse.ArgumentParser, given: Options, rest: list[str], root: Path) -> Options:
+    """The options of the run that the slice is a part of. Nothing may narrow it, because its pass is recorded."""
+    defaults: Options = parser.parse_args([], Options())
+    if rest or any(value != getattr(defaults, name) for name, value in vars(given).items() if name not in ("slice_name", "allow_skip")):
+        parser.error("--slice goes only with --allow-skip")
+    if given.slice_name and given.slice_name not in SLICES:
+        parser.error(f"unknown slice '{given.slice_name}'; choose from: {', '.join(SLICES)}")
+    part: Slice = SLICES[given.slice_name] if given.slice_name else SliceResults(root).next()
+    options: Options = parse(part.arguments, root)
+    options.slice = part
+    options.allow_skip = given.allow_skip
+    return options
+
+
 def parse(arguments: list[str], root: Path) -> Options:
     parser = argparse.ArgumentParser(
         prog="deploy/test",
@@ -81,6 +100,8 @@ def parse(arguments: list[str], root: Path) -> Options:
         "--long": "as --all, with long repetitions, heavy external programs, the upgrade test, and the benchmark and fuzz builds",
         "--lint": "only run the linters and the tests of the scripts",
         "--no-scenarios": "with --all, --rest or --long, leave out the end-to-end scenarios",
+        "--gate": "with EndToEnd --long, run only the scenarios of the release gate",
+        "--slices": "print the last result of each slice, and fail unless all have passed since the feature freeze",
         "--skip-build": "run the tests that were built last",
     }.items():
         parser.add_argument(flag, action="store_true", help=text)
@@ -91,7 +112,9 @@ def parse(arguments: list[str], root: Path) -> Options:
     }.items():
         parser.add_argument(flag, action="append", default=[], type=pattern, metavar="REGEX", help=text)
     parser.add_argument("--timeout", type=int, metavar="SECONDS", help="after how long a test counts as hung")
-    parser.add_argument("--passes", type=Path, metavar="DIRECTORY", help="record the tests that pass, and leave out those that did")
+    parser.add_argument(
+        "--slice", dest="slice_name", nargs="?", const="", metavar="NAME", help="run and record a slice of the long checks; by default the next in turn"
+    )
     parser.add_argument("--exclusive", choices=["only", "skip"], help="with --long, select by whether a scenario needs the machine for itself")
     parser.add_argument("--soak", type=int, metavar="MINUTES", help="only run operator actions and faults against real processes")
     parser.add_argument("--seed", type=int, metavar="NUMBER", help="with --soak, decides the actions; by default a random one")
@@ -106,6 +129,10 @@ def parse(arguments: list[str], root: Path) -> Options:
         help="run with this sanitizer, or with both; by default the end-to-end tests with the most threads",
     )
     options, rest = parser.parse_known_args(arguments, Options())
+    if options.slices and arguments != ["--slices"]:
+        parser.error("--slices takes no other argument")
+    if options.slice_name is not None:
+        return parse_slice(parser, options, rest, root)
     first_option = next((index for index, word in enumerate(rest) if word.startswith("-")), len(rest))
     options.swift_arguments = rest[first_option:]
     options.sanitize = [kind for kind in sanitizers.KINDS if kind in options.sanitize or not all(options.sanitize)]
@@ -135,13 +162,10 @@ def parse(arguments: list[str], root: Path) -> Options:
     is_other_mode: bool = bool(options.lint or options.soak or options.fuzz or options.sanitize)
     if options.no_scenarios and (is_other_mode or options.tier is Tier.CORE or not options.selects_everything):
         parser.error("--no-scenarios needs --all, --rest or --long, and takes no selection of tests")
-    if options.passes and (options.lint or options.filter or options.skip or options.swift_arguments or options.skip_build or options.actions):
-        parser.error("--passes goes with none of --lint, --filter, --skip, --skip-build, --actions and the options of swift test")
-    if options.passes and options.sanitize and (len(options.sanitize) > 1 or options.targets):
-        parser.error("--passes takes one sanitizer, and no module with it")
     if options.exclusive and (is_other_mode or not options.long or options.targets != [END_TO_END]):
         parser.error("--exclusive needs EndToEnd and --long")
-    options.passes = options.passes and options.passes.resolve()
+    if options.gate and (is_other_mode or not options.long or options.targets != [END_TO_END]):
+        parser.error("--gate needs EndToEnd and --long")
     if options.swift_arguments and END_TO_END in options.targets:
         parser.error(f"the scenarios do not take {options.swift_arguments[0]}; BUSBAR_BINARY selects their program")
     if not re.fullmatch(r"\d{0,5}", os.environ.get("BUSBAR_CLOCK_AHEAD_DAYS", "")):

@@ -7,13 +7,15 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+import fuzzing
 import main
 import options
 import processes
 from execution import Executor
 from results import Result
 from scenarios import Pytest
-from selection import swift_targets
+from selection import name_of, swift_targets
+from slices import GATE_MARKERS, SLICES, Kind
 
 TESTS = [f"{target}.Suite/test()" for target in swift_targets(main.ROOT)]
 SCENARIOS = {"core": ["test_a.py::journey"], "not core": ["test_a.py::detail"], "": ["test_a.py::journey", "test_a.py::detail"]}
@@ -79,37 +81,55 @@ class PhaseTests(unittest.TestCase):
         self.assertLessEqual({*TESTS, "ruff"}, {result.name for result in self.report.with_status("passed")})
         self.assertIn("scenarios", self.report.left_out[0])
 
-    def with_passes(self):
-        """Returns the option. No file changes."""
-        self.enterContext(mock.patch("passes.digests_of", side_effect=lambda root, names: dict.fromkeys(names, "1")))
-        return ["--passes", str(self.folder / "passes")]
+    def with_long_scenarios(self):
+        plain = [f"cells/test_a.py::test_{number}" for number in range(120)]
+        gate = ["test_a.py::journey", "test_a.py::alone", "upgrades/test_a.py::new"]
+        marked = {"": plain + gate, GATE_MARKERS: gate[:2], "exclusive": gate[1:2], "sanitized": plain[:20] + gate}
+        self.enterContext(mock.patch.dict(SCENARIOS, marked, former_release=[], release_build=[]))
+        self.enterContext(mock.patch.dict(os.environ, BUSBAR_FORMER_BINARY=""))
+        return gate
 
-    def test_passes_are_recorded_unless_a_step_has_failed(self):
-        arguments = ["EndToEnd", *self.with_passes()]
-        self.assertEqual(self.failures('[ "$1" != install_tinyproxy ]', *arguments), ["install_tinyproxy"])
-        self.assertEqual(self.passed(*arguments), SCENARIOS[""])
-        self.assertEqual(self.passed(*arguments), [])
-        self.assertRegex(self.report.left_out[0], "^2 that have passed")
+    def passed_in_slices(self, kind):
+        return [test for name, part in SLICES.items() if part.kind is kind for test in self.passed("--slice", name)]
 
-    def test_the_swift_tests_keep_their_passes_beside_a_failed_linter(self):
-        arguments = ["--all", "--no-scenarios", *self.with_passes()]
-        self.script("lint/bin/ruff", "exit 1")
-        self.assertEqual(self.failures("", *arguments), ["ruff"])
-        self.script("lint/bin/ruff", "")
-        self.assertCountEqual(self.passed(*arguments), ["ruff", "swift format", "runner tests"])
+    def test_every_scenario_is_in_the_gate_or_in_one_slice(self):
+        gate = self.with_long_scenarios()
+        in_gate = self.passed("EndToEnd", "--long", "--exclusive", "only") + self.passed("EndToEnd", "--long", "--exclusive", "skip", "--gate")
+        self.assertCountEqual(in_gate, gate)
+        self.assertCountEqual(in_gate + self.passed_in_slices(Kind.SCENARIOS), SCENARIOS[""])
 
-    def test_a_sanitizer_builds_nothing_if_its_scenarios_have_passed(self):
-        self.enterContext(mock.patch.dict(SCENARIOS, sanitized=["test_a.py::journey"]))
-        arguments = ["--sanitize", "address", *self.with_passes()]
-        self.assertEqual([self.passed(*arguments), self.passed(*arguments)], [["test_a.py::journey"], []])
-        self.assertEqual(sum(call.startswith("build") for call in self.calls()), 1)
+    def test_the_gate_and_the_slices_of_scenarios_get_the_last_release(self):
+        self.with_long_scenarios()
+        self.passed("EndToEnd", "--long", "--gate")
+        self.passed("--slice", next(iter(SLICES)))
+        self.assertEqual(sum(call.startswith("build_release") for call in self.calls()), 2)
 
-    def test_the_soak_test_repeats_only_its_failed_part(self):
-        arguments = ["--soak", "3", *self.with_passes()]
-        self.script("python/bin/python3", 'case "$*" in *recovery*) exit 1 ;; esac')
-        self.assertEqual(self.failures("", *arguments), ["soak test of recoveries"])
-        self.script("python/bin/python3", "")
-        self.assertEqual(self.passed(*arguments), ["soak test of recoveries"])
+    def test_every_swift_test_is_in_one_slice_wherever_it_is_declared(self):
+        self.assertCountEqual(self.passed_in_slices(Kind.SWIFT), TESTS)
+        former = self.passed_in_slices(Kind.SWIFT)
+        self.list_tests.return_value = [f"{test}/File.swift:7:1" for test in TESTS]
+        self.assertEqual(list(map(name_of, self.passed_in_slices(Kind.SWIFT))), former)
+
+    def test_every_sanitized_scenario_is_in_one_slice_of_each_sanitizer(self):
+        self.with_long_scenarios()
+        self.enterContext(mock.patch.dict("sanitizers.LIBRARIES", clear=True))
+        for kind in (Kind.THREAD, Kind.ADDRESS):
+            self.assertCountEqual(self.passed_in_slices(kind), SCENARIOS["sanitized"])
+            self.assertIn(f"build debug --product busbar --sanitize {kind.value} --scratch-path .build-{kind.value}", self.calls())
+
+    def test_every_fuzzer_is_in_one_slice(self):
+        self.enterContext(mock.patch("fuzzing.run", side_effect=lambda root, name, seconds: Result(f"{name} {seconds}", "passed")))
+        self.assertCountEqual(self.passed_in_slices(Kind.FUZZ), [f"{name} 60" for name in fuzzing.names(main.ROOT)])
+
+    def test_two_slices_are_the_soak_test_of_an_hour(self):
+        self.script("python/bin/python3", 'shift 3; echo "soak $*" >>calls')
+        self.assertEqual(self.passed("--slice", "soak") + self.passed("--slice", "recoveries"), self.passed("--soak", "60"))
+        runs = [call for call in self.calls() if call.startswith("soak")]
+        self.assertEqual(runs, ["soak --minutes=60", "soak --minutes=20 --actions=recovery --bucket=minio"] * 2)
+
+    def test_a_slice_builds_the_benchmarks(self):
+        self.assertEqual(self.passed("--slice", "benchmarks"), ["benchmark build"])
+        self.assertEqual(self.failures('[ "$1" != build ]', "--slice", "benchmarks"), ["build debug --package-path Tests/Benchmarks"])
 
     def test_exclusive_scenarios_can_be_run_apart_from_the_others(self):
         self.enterContext(mock.patch.dict(SCENARIOS, exclusive=["test_a.py::journey"], former_release=[], release_build=[]))
@@ -158,7 +178,7 @@ class PhaseTests(unittest.TestCase):
 
     def test_the_core_and_the_rest_together_run_every_test_once(self):
         everything = self.passed("--all")
-        self.assertCountEqual(everything, [*TESTS, *SCENARIOS[""], "ruff", "swift format", "runner tests"])
+        self.assertCountEqual(everything, [*TESTS, *SCENARIOS[""], "ruff", "swift format", "swift style", "runner tests"])
         self.assertCountEqual(self.passed() + self.passed("--rest"), everything)
 
     def test_the_core_needs_no_further_tools_and_says_what_it_left_out(self):

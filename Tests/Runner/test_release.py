@@ -19,6 +19,7 @@ build_program() { (cd "$root" && .build/bin/compile); }
 build_optimized_program() { build_program && install -D "$root/.build/busbar" "$optimized_program"; }
 """
 FILES = {
+    ".ci/run": STEP + '[ -z "${BUSBAR_BINARY:-}" ]; step ci',
     ".gitignore": ".build*/\nPackage.resolved\ndist/\n",
     ".build/bin/compile": STEP + "step build; cp Sources/program .build/busbar",
     ".build/bin/dpkg-query": "#!/bin/sh\ncat .build/packages",
@@ -36,16 +37,17 @@ FILES = {
     "deploy/chart/Chart.yaml": "version: 1.0.0\nappVersion: 1.0.0\n",
     "deploy/manifests": STEP + "step chart",
     "deploy/package": STEP + '[ "$1" != --check ] || step packages',
-    "deploy/test": STEP + """case $1 in
-        EndToEnd) [ -x "$BUSBAR_BINARY" ]; if [ $4 = only ]; then step exclusive; else step scenarios; fi ;;
-        --long) step tests ;;
-        --sanitize) step $2-sanitizer ;;
-        *) step ${1#--} ;;
+    "deploy/test": STEP + """case $* in
+        "EndToEnd --long --exclusive only"*) [ -x "$BUSBAR_BINARY" ]; step exclusive ;;
+        "EndToEnd --long --exclusive skip --gate"*) [ -x "$BUSBAR_BINARY" ]; step scenarios ;;
+        "--soak 10") [ -x "$BUSBAR_BINARY" ]; step soak ;;
+        --slices) if [ -e .build/stale ]; then echo "fuzz: NOT RUN"; exit 1; else echo "fuzz: passed"; fi ;;
+        *) exit 2 ;;
     esac""",
     "docs/changelog.md": "## 1.0.0\n",
     **{f".build/bin/{name}": "#!/bin/sh\necho 1" for name in ("swift", "clang", "python3", "node", "helm", "promtool", "terraform")},
 }
-STEPS = ["chart", "build", "speed", "exclusive", "scenarios", "tests", "fuzz", "thread-sanitizer", "address-sanitizer", "soak", "packages"]
+STEPS = ["chart", "ci", "build", "speed", "exclusive", "scenarios", "soak", "packages"]
 OF_PROGRAM = ["speed", "exclusive", "scenarios", "soak", "packages"]
 RECORDS = ".build-tools/release-records"
 
@@ -127,8 +129,7 @@ class ReleaseTests(unittest.TestCase):
     def test_a_run_goes_on_after_failures_lists_them_and_resumes_with_them(self):
         self.write("docs/changelog.md", "## 0.9.0\n")
         self.commit()
-        folder = f"{RECORDS}/scenarios.passes"
-        action = f"mkdir {folder}; printf 'a: lost\\nb: late\\n' >{folder}/failures.txt; false"
+        action = r"printf '==> Skipped\n  c: no\n\n==> Failed\n  a: lost\n  b: late\n\n0 passed\n'; false"
         self.assertEqual(self.release(AT="scenarios", ACTION=action, succeeds=False), STEPS)
         self.assertRegex(self.output, r"scenarios: FAILED on \S+ at commit \w{8} in \d+ s\n    a: lost\n    b: late\n")
         self.assertIn("these checks failed: version scenarios\n", self.output)
@@ -139,13 +140,14 @@ class ReleaseTests(unittest.TestCase):
         self.assertEqual(self.release("--skip", "version"), ["scenarios"])
         times = (self.tree / RECORDS / "times.txt").read_text()
         self.assertEqual(re.findall(r"^scenarios: (\w+) .* in \d+ s$", times, re.MULTILINE), ["FAILED", "passed"])
+        self.assertIn("earlier attempt of scenarios: FAILED", (self.tree / "dist/release/checks.txt").read_text())
 
     def test_a_check_ends_at_its_first_failed_command(self):
         self.release("--only", "chart", AT="chart", ACTION="false", succeeds=False)
         self.assertIn("chart: FAILED", self.output)
 
     def test_the_list_of_checks_names_the_commit_and_time_of_each_result(self):
-        self.release(AT="soak", ACTION=f"mkdir {RECORDS}/soak.passes; echo 'soak test: passed at commit 1' >{RECORDS}/soak.passes/results.txt")
+        self.release()
         first = self.call("git", "rev-parse", "--short=8", "HEAD").strip()
         self.write("README.md", "new")
         self.commit()
@@ -153,15 +155,41 @@ class ReleaseTests(unittest.TestCase):
         self.release()
         text = (self.tree / "dist/release/checks.txt").read_text()
         commits = dict(re.findall(r"^(\S+): passed on \S+ at commit (\w+) in \d+ s$", text, re.MULTILINE))
-        self.assertEqual(commits, dict.fromkeys(["version", *STEPS[:3]], first) | dict.fromkeys(STEPS[3:], second))
-        self.assertIn("\n[soak]\nsoak test: passed at commit 1\n", text)
+        self.assertEqual(commits, dict.fromkeys(STEPS, second) | dict.fromkeys(["version", "chart", "build", "speed"], first))
+        self.assertIn("\n[slices]\nfuzz: passed\n", text)
+        self.assertNotIn("TRIAL", text)
 
-    def test_a_kept_pass_is_named_and_a_failure_cannot_be_kept(self):
-        self.release(AT="fuzz", ACTION="false", succeeds=False)
-        self.write("Sources/program", FILES["Sources/program"] + "# fixed")
+    def test_a_recorded_pass_of_ci_counts_only_at_its_commit(self):
+        self.release("--only", "ci", AT="ci", ACTION="false", succeeds=False)
+        os.utime(self.tree / RECORDS / "ci.failed", (0, 0))
+        self.write(f".build-tools/ci-passes/{self.call('git', 'rev-parse', 'HEAD').strip()}", "on some day\n")
+        self.assertEqual(self.release(), [step for step in STEPS if step != "ci"])
+        self.assertIn("ci: passed on some day\n", (self.tree / "dist/release/checks.txt").read_text())
+        self.write("README.md", "new")
         self.commit()
-        self.assertEqual(self.release("--keep", "fuzz,sanitizers,soak"), [*STEPS[1:7], "packages"])
-        self.assertRegex((self.tree / "dist/release/checks.txt").read_text(), r"soak: passed .*, and KEPT although program changed\n")
+        self.assertEqual(self.release("--only", "ci", BUSBAR_BINARY="other"), ["ci"])
+
+    def test_a_release_needs_the_slices_even_if_all_its_steps_have_passed(self):
+        self.release()
+        self.write(".build/stale", "")
+        self.assertEqual(self.release(succeeds=False), [])
+        self.assertRegex(self.output, r"(?s)fuzz: NOT RUN.*since the feature freeze")
+        self.assertFalse((self.tree / "dist").exists())
+        self.assertEqual(self.pending(), [])
+        self.assertIn("fuzz: NOT RUN", self.output)
+
+    def test_a_trial_needs_no_slices_and_is_marked(self):
+        self.write(".build/stale", "")
+        self.write("docs/changelog.md", "## Unreleased\n## 1.0.0\n")
+        self.commit()
+        self.assertEqual(self.release("--trial"), STEPS)
+        self.assertIn("TRIAL, not a release", self.output)
+        self.assertEqual(os.listdir(self.tree / "dist"), ["trial"])
+        self.assertRegex((self.tree / "dist/trial/checks.txt").read_text(), r"(?s)^TRIAL.*fuzz: NOT RUN")
+        self.assertEqual(os.listdir(self.tree / ".build-tools/releases"), ["former"])
+        (self.tree / ".build/stale").unlink()
+        self.assertEqual(self.release(succeeds=False), [])
+        self.assertIn("these checks failed: version\n", self.output)
 
     def test_speed_and_exclusive_have_the_machine_for_themselves(self):
         for step in ("speed", "exclusive", "scenarios"):
@@ -171,11 +199,11 @@ class ReleaseTests(unittest.TestCase):
 
     def test_a_check_waits_for_the_machine(self):
         self.write(f"{RECORDS}/machine.lock", "")
-        command = ["deploy/release", "--only", "fuzz"]
+        command = ["deploy/release", "--only", "ci"]
         lock = self.enterContext((self.tree / RECORDS / "machine.lock").open())
         fcntl.flock(lock, fcntl.LOCK_EX)
         with subprocess.Popen(command, cwd=self.tree, env=self.environment, stdout=subprocess.PIPE, text=True) as process:
-            has_waited = any("fuzz waits" in line for line in process.stdout)
+            has_waited = any("ci waits" in line for line in process.stdout)
             has_run = (self.tree / ".build/calls").exists()
             lock.close()
             output = process.stdout.read()
@@ -200,26 +228,13 @@ class ReleaseTests(unittest.TestCase):
         }
         for name, repeated in cases.items():
             self.write(name, "new")
-            # The later steps decide for each of their tests.
-            self.assertEqual(self.pending(), repeated + STEPS[3:], name)
+            self.assertCountEqual(self.pending(), [*repeated, "ci", *STEPS[4:]], name)
             (self.tree / name).unlink()
-
-    def test_the_passes_of_tests_outlast_a_commit_but_not_their_program_or_tools(self):
-        options = ["--only", "scenarios,tests"]
-        self.release(*options)
-        for name, expected in {"Tests/new": ["scenarios", "tests"], "Sources/program": ["tests"], ".build/packages": []}.items():
-            for step in ("scenarios", "tests"):
-                self.write(f"{RECORDS}/{step}.passes/records.json", "{}")
-            self.write(name, FILES["Sources/program"] + "# changed")
-            self.write("README.md", name)
-            self.commit()
-            self.release(*options)
-            self.assertEqual(sorted(folder.stem for folder in (self.tree / RECORDS).glob("*.passes")), expected, name)
 
     def test_a_changed_command_repeats_only_its_step(self):
         self.release()
         self.write("deploy/release", (ROOT / "deploy/release").read_text().replace("deploy/bench regression", "deploy/bench regression --json"))
-        self.assertEqual(self.pending(), STEPS[2:])
+        self.assertEqual(self.pending(), ["ci", *STEPS[3:]])
         self.assertEqual(re.findall(r"(\w+): NOT RUN \(settings changed", self.output), ["speed"])
 
     def test_a_changed_dependency_invalidates_passes(self):
@@ -241,20 +256,20 @@ class ReleaseTests(unittest.TestCase):
 
     def test_options_and_variables_are_inputs(self):
         self.release("--allow-skip", "Vault")
-        self.assertEqual(self.pending(), ["exclusive", "scenarios", "tests"])
+        self.assertEqual(self.pending(), ["exclusive", "scenarios"])
         self.assertEqual(self.pending(BUSBAR_ROUNDS="1"), STEPS)
         self.write(".build/other", FILES["Sources/program"] + "# other")
         self.assertEqual(self.release("--allow-skip", "Vault", "--program", ".build/other"), OF_PROGRAM)
 
     def test_a_pass_is_not_recorded_after_a_change_during_the_check(self):
         for action, succeeds in {"echo installed libssl3 2 >.build/packages": True, "echo more >LICENSE": False}.items():
-            self.release("--skip", ",".join(STEPS[2:]), AT="chart", ACTION=action, succeeds=succeeds)
+            self.release("--skip", ",".join(["ci", *OF_PROGRAM]), AT="chart", ACTION=action, succeeds=succeeds)
             self.assertFalse((self.tree / ".build-tools/release-records/chart").exists())
 
     def test_a_skipped_check_has_not_passed(self):
-        self.assertEqual(self.release("--skip", "sanitizers,soak", "--skip", "packages"), STEPS[:7])
-        self.assertIn("thread-sanitizer: SKIPPED", self.output)
-        self.assertEqual(self.pending(), STEPS[7:])
+        self.assertEqual(self.release("--skip", "scenarios,soak", "--skip", "packages"), STEPS[:5])
+        self.assertIn("scenarios: SKIPPED", self.output)
+        self.assertEqual(self.pending(), STEPS[5:])
 
     def test_one_release_runs_at_a_time(self):
         self.write(".build-tools/release-records/lock", "")
@@ -264,27 +279,27 @@ class ReleaseTests(unittest.TestCase):
         self.assertIn("another release", self.output)
 
     def test_single_checks_are_recorded_and_make_no_release(self):
-        self.assertEqual(self.release("--only", "sanitizers"), ["thread-sanitizer", "address-sanitizer"])
+        self.assertEqual(self.release("--only", "ci"), ["ci"])
         self.assertEqual(self.release("--only", "soak,packages"), ["build", "soak", "packages"])
         self.assertEqual(self.release("--only", "build"), [])
-        self.assertIn("Not passed: version chart speed exclusive scenarios tests fuzz\n", self.output)
+        self.assertIn("Not passed: version chart speed exclusive scenarios\n", self.output)
         self.assertFalse((self.tree / "dist").exists())
-        self.assertEqual(self.release(), ["chart", "speed", "exclusive", "scenarios", "tests", "fuzz"])
+        self.assertEqual(self.release(), ["chart", "speed", "exclusive", "scenarios"])
 
     def test_only_different_checks_overlap(self):
         self.release("--only", "build")
-        for other, succeeds in {"--only fuzz": True, "--only soak": False, "": False}.items():
+        for other, succeeds in {"--only ci": True, "--only soak": False, "": False}.items():
             (self.tree / ".build-tools/release-records/soak").unlink(missing_ok=True)
             steps = self.release("--only", "soak", AT="soak", ACTION=f"env -u AT -u BUSBAR_BINARY deploy/release {other}", succeeds=succeeds)
-            self.assertEqual(steps, ["soak", "fuzz"] if succeeds else ["soak"])
+            self.assertEqual(steps, ["soak", "ci"] if succeeds else ["soak"])
             self.assertEqual("another release" in self.output, not succeeds)
 
     def test_a_wrong_selection_runs_nothing(self):
-        for options in ("--only test", "--only soak --skip fuzz", "--skip build", "--keep tests", "--only build --program Sources/program"):
+        for options in ("--only test", "--only soak --skip ci", "--skip build", "--skip slices", "--only build --program Sources/program"):
             self.assertEqual(self.release(*options.split(), succeeds=False), [])
 
     def test_upgrade_tests_get_the_released_program(self):
-        self.release("--skip", "chart,tests,fuzz,sanitizers,soak,packages")
+        self.release("--skip", "chart,ci,soak,packages")
         self.call("Tests/Runner/steps.sh", "build_release", "HEAD", self.tree / ".build/last/busbar")
         self.assertEqual(self.call(".build/last/busbar"), "1.0.0\n")
         self.assertEqual(os.listdir(self.tree / ".build/last"), ["busbar"])
