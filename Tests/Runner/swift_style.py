@@ -118,18 +118,22 @@ def git(root: Path, *words: str) -> str:
     return done.stdout
 
 
-def require_commit(root: Path, base: str) -> None:
-    is_shallow: bool = git(root, "rev-parse", "--is-shallow-repository").strip() == "true"
+def available_base(root: Path, base: str) -> str:
+    """The base, or the oldest commit of a shallow clone that lacks it."""
     try:
         git(root, "cat-file", "-e", f"{base}^{{commit}}")
     except HistoryError as error:
-        remedy: str = "This clone is shallow: run git fetch --unshallow" if is_shallow else "Fetch the project's main branch, which has it"
-        raise HistoryError(f"this clone lacks the commit {base}, which tells old lines from new ones. {remedy}") from error
+        if git(root, "rev-parse", "--is-shallow-repository").strip() != "true":
+            raise HistoryError(f"this clone lacks the commit {base}, which tells old lines from new ones. Fetch the project's main branch") from error
+        oldest: str = git(root, "rev-list", "--max-parents=0", "HEAD").split()[0]
+        print(f"swift style: this clone is shallow, so only the lines after {oldest[:8]} count as new. Run git fetch --unshallow for all.")
+        return oldest
+    return base
 
 
 def new_findings(root: Path, base: str) -> list[Finding]:
     """Compares the working tree with a commit. Only the files that differ are read."""
-    require_commit(root, base)
+    base = available_base(root, base)
 
     def paths(command: str, *words: str) -> list[str]:
         return [path for path in git(root, command, "-z", *words, "--", "Sources").split("\0") if path.endswith(".swift")]

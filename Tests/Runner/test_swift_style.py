@@ -69,7 +69,7 @@ class HistoryTests(RepositoryCase):
         self.git("clone", self.root.as_uri(), "whole")
         self.git("clone", "--depth=1", self.root.as_uri(), "shallow")
         self.assertEqual([finding.path for finding in new_findings(self.root / "whole", self.base)], ["Sources/A.swift"])
-        with self.assertRaisesRegex(HistoryError, "lacks the commit .* git fetch --unshallow"):
-            new_findings(self.root / "shallow", self.base)
+        (self.root / "shallow/Sources/B.swift").write_text("let y: Y = Y()\n")
+        self.assertEqual([finding.path for finding in new_findings(self.root / "shallow", self.base)], ["Sources/B.swift"])
         with self.assertRaisesRegex(HistoryError, "lacks the commit 12345678.* Fetch"):
             new_findings(self.root, "12345678")

@@ -53,7 +53,7 @@ shutil.copytree(ROOT / "deploy", TREE / "deploy", symlinks=True, ignore=shutil.i
 PIN = {"identity": "yams", "location": "https://github.com/jpsim/Yams.git", "state": {"version": "6.2.0"}}
 commit({
     "deploy/test": RECORD, "deploy/package": RECORD + PACKAGE, "docs/changelog.md": f"## Unreleased\n## {VERSION}\n",
-    "deploy/bench": RECORD, "Tests/Runner/last-release.txt": "HEAD\n",
+    ".ci/run": RECORD, "deploy/bench": RECORD, "Tests/Runner/last-release.txt": "HEAD\n",
     "Package.resolved": json.dumps({"pins": [PIN]}),
     **{name: (ROOT / name).read_text() for name in (".gitignore", "LICENSE", "Sources/Node/NodeSettings/Release.swift")},
 })
@@ -68,14 +68,14 @@ equal(release(error="the working tree differs"), [])
 commit({})
 
 part("the run goes on after a failed check, and leaves no files")
-equal(release(*AS_USER, "--skip", "chart", fail="--fuzz", error="these checks failed: fuzz"), [
-    "bench regression", "test EndToEnd", "test EndToEnd", "test --long", "test --fuzz", "test --sanitize", "test --sanitize", "test --soak",
+equal(release(*AS_USER, "--skip", "chart", fail="--soak", error="these checks failed: soak"), [
+    "test --slices", "run", "bench regression", "test EndToEnd", "test EndToEnd", "test --soak",
     *([] if AS_USER else ["package --check"]),
 ])
 check(not OUTPUT.exists())
 
 part("a resumed release has checksums, its components and a complete chart")
-equal(release(*AS_USER), ["test --fuzz", "package --program"])
+equal(release(*AS_USER), ["test --slices", "test --soak", "package --program"])
 listed = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=OUTPUT, text=True)
 equal(set(re.findall(r"(.+): ", listed)), {file.name for file in OUTPUT.iterdir()} - {"SHA256SUMS"})
 components = json.loads((OUTPUT / f"busbar-{VERSION}.cdx.json").read_text())["components"]
@@ -91,6 +91,6 @@ equal(release(error="exists"), [])
 part("skipped checks are recorded, and the chart has the same bytes")
 former = CHART.read_bytes()
 shutil.rmtree(OUTPUT)
-equal(release("--skip", "chart,speed,tests,fuzz", "--skip", "soak,packages"), ["package --program"])
-equal(re.findall(r"(\w+): SKIPPED", (OUTPUT / "checks.txt").read_text()), ["chart", "speed", "tests", "fuzz", "soak", "packages"])
+equal(release("--skip", "chart,ci,speed", "--skip", "soak,packages"), ["test --slices", "package --program"])
+equal(re.findall(r"(\w+): SKIPPED", (OUTPUT / "checks.txt").read_text()), ["chart", "ci", "speed", "soak", "packages"])
 check(CHART.read_bytes() == former, "two charts of one commit differ")
