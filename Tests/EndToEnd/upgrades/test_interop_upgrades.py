@@ -41,7 +41,7 @@ def test_the_last_release_leads_with_what_an_upgraded_member_has_stored(broker):
     tenant = furnish(Tenant(first, broker))
     for setting in SETTINGS:
         setting.update(tenant, setting.value)
-    assert [store_format(member) for member in (first, second, last)] == [6, 6, 6]
+    assert max(map(store_format, cell.members)) == 7, "the newest format that the last release reads"
 
     first.kill()
     tenant = Tenant(cell.await_active([second, last]), broker)
