@@ -5,12 +5,13 @@ import os
 import pathlib
 
 import boto3
+import cell_members
 import cluster as nodes
 import harness
 import pytest
 from botocore.exceptions import ClientError
 from harness import A, until
-from settings_tools import ask, busbar
+from settings_tools import ask, busbar, sealing
 
 SECRET = "a-secret-of-more-than-sixteen-characters"
 ROOT = {"id": f"AKIATEST{A}", "secret": f"a-secret-of-forty-characters-{A}"}
@@ -21,7 +22,7 @@ def policy(**statement):
 
 
 def works(node, key, secret):
-    url = f"http://127.0.0.1:{node.ports['api']}"
+    url = node.service("sts").meta.endpoint_url
     try:
         boto3.Session(key, secret, region_name=harness.REGION).client("sts", endpoint_url=url, config=harness._once).get_caller_identity()
     except ClientError:
@@ -64,8 +65,12 @@ def test_the_deliveries_of_a_suspended_role_wait(lacks):
     assert len(harness.drain(sqs, url, at_least=1)) == 1
 
 
-def test_a_restarted_member_with_an_earlier_file_suspends_its_key(cell):
-    standby = cell.others(cell.await_whole())[0]
+def test_a_restarted_member_with_an_earlier_file_suspends_its_key():
+    cell = cell_members.Cell()
+    for member in cell.members:
+        member.extra["endpoints"] = sealing()
+    nodes.issue(cell.members)
+    standby = cell.others(cell.start().await_whole())[0]
     earlier = standby.configuration["accounts"]
     newest = [earlier[0] | {"keys": earlier[0]["keys"] + [{"id": "AKIANEW", "secret": SECRET}]}]
     standby.extra["accounts"] = newest
