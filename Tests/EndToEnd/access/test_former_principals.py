@@ -1,8 +1,8 @@
 """A role that is removed becomes no placeholder, and a user with a deleted user's name gets none of its grants."""
 
 import json
+from pathlib import Path
 
-import harness
 import pytest
 from cluster import BUSBAR, Node, issue
 from console_scene import Tenant
@@ -22,7 +22,7 @@ def declare(node, **principals):
 
 
 def give_role(node, role=ROLE):
-    events = node.client("events", A)
+    events = node.service("events")
     events.put_rule(Name="r", EventPattern='{"source": ["s"]}')
     events.put_targets(Rule="r", Targets=[{"Id": "t", "Arn": queue_arn(A, "q"), "RoleArn": role}])
 
@@ -71,6 +71,33 @@ def test_a_removed_role_stays_removed_through_a_failover(cell):
     assert_no_placeholder(cell.await_active(cell.others(leader)))
 
 
+def recreate(home, user):
+    iam = home.client("iam")
+    iam.delete_access_key(UserName="alice", AccessKeyId=user.key[0])
+    iam.delete_user_policy(UserName="alice", PolicyName="p")
+    iam.delete_user(UserName="alice")
+    return home.user("alice", allow())
+
+
+@pytest.mark.former_release
+def test_a_cell_of_the_last_release_ends_the_grant_after_its_upgrade(workspace):
+    east = Node("east", "east-1", [B])
+    west = Node("west", "west-1", [A], cells=[east.as_cell])
+    issue([west, east])
+    east.program = last_release()
+    home, owner = Tenant(west.start(), A), Tenant(east.start(), B)
+    owner.queue("q")
+    first = home.user("alice", allow())
+    grant(owner)
+    second = recreate(home, first)
+    east.stop()
+    east.program = BUSBAR
+    east.start()
+    await_end_of_grant(owner)
+    grant(owner)
+    until("the new grant holds", lambda: succeeds(lambda: send(second, owner)))
+
+
 def test_a_namesake_in_another_cell(cluster):
     west, east = cluster
     home, owner = Tenant(west, A), Tenant(east, B)
@@ -79,20 +106,13 @@ def test_a_namesake_in_another_cell(cluster):
     grant(owner)
     send(first, owner)
 
-    def recreate(user):
-        iam = home.client("iam")
-        iam.delete_access_key(UserName="alice", AccessKeyId=user.key[0])
-        iam.delete_user_policy(UserName="alice", PolicyName="p")
-        iam.delete_user(UserName="alice")
-        return home.user("alice", allow())
-
-    second = recreate(first)
+    second = recreate(home, first)
     send(second, owner, error="not authorized")
     grant(owner)
     send(second, owner)
 
     east.stop()
-    third = recreate(second)
+    third = recreate(home, second)
     send(third, owner, error="has the name of a former user")
     west.kill()
     west.start()
@@ -111,9 +131,10 @@ def succeeds(call):
 
 
 def test_a_user_that_is_replaced_while_the_node_is_stopped(workspace):
-    node = Node("main", "main-1", [A, B], extra={"endpoints": {"sealingKeyFile": f"{harness.WORK}/sealing.key"}})
-    with open(node.extra["endpoints"]["sealingKeyFile"], "w") as file:
-        file.write("ab" * 32)
+    node = Node("main", "main-1", [A, B])
+    key = Path(node.directory, "identities.key")
+    key.write_text("ab" * 32)
+    node.extra["identities"] = {"file": f"{node.directory}/identities.json", "sealingKeyFile": str(key)}
     issue([node])
     owner = Tenant(node.start(), B)
     owner.queue("q")
