@@ -54,10 +54,10 @@ def datagram(host, port, device=b"", waits=True):
         client.sendto(b"from the code", (host, port))
         return client.recv(100).decode() if waits else None
 
-def status(path, url=os.environ["AWS_ENDPOINT_URL"]):
+def status(path, url=os.environ["AWS_ENDPOINT_URL"], body=None):
     context = ssl.create_default_context(cafile=os.environ.get("AWS_CA_BUNDLE"))
     try:
-        return urllib.request.urlopen(url + path, context=context, timeout=30).status
+        return urllib.request.urlopen(url + path, body, context=context, timeout=30).status
     except urllib.error.HTTPError as error:
         return [error.code, error.read().decode()]
 '''
@@ -138,8 +138,9 @@ class Worker:
         atexit.register(lambda: (self.process.kill(), print(self.log.read_text(), file=sys.stderr)))
 
     def __enter__(self):
-        until("the worker polls", lambda: self.process.poll() is not None or "StateReason" not in self.functions.get_function_configuration(FunctionName="f"))
+        until("the worker has the code", lambda: self.process.poll() is not None or "loaded version" in self.log.read_text())
         equal(self.process.poll(), None)
+        until("the worker polls", lambda: "StateReason" not in self.functions.get_function_configuration(FunctionName="f"))
         return self
 
     def __exit__(self, failure, *_):
@@ -168,8 +169,8 @@ def is_running(pid):
 
 def reaches_node(worker):
     """The node has the request, and finds no signature."""
-    code, text = worker("status('/2015-03-31/functions')")
-    check(code == 403 and "admin" not in text, code, text)
+    response = worker("status('/2015-03-31/functions')")
+    check("MissingAuthenticationToken" in str(response), response)
 
 
 equal(namespaces.enter(), None)
@@ -200,8 +201,8 @@ abstract.listen()
 with Worker(functions, report["endpoint"], "--allow-port", allowed, "--allow-port", f"127.0.0.2:{apart}") as worker:
     part("without a route, the code reaches the node's API, but not its admin API")
     reaches_node(worker)
-    for path in ("/metrics", "/console/", "/tail"):
-        equal(worker(f"status('{path}')")[0], 403, path)
+    for path, body in (("/metrics", None), ("/usage", None), ("/tail", b"{}")):
+        equal(worker(f"status('{path}', body={body})")[0], 403, path)
     check("deployed code" in worker("status('/metrics')")[1] and "no other host" not in worker.log.read_text())
 
     part("of loopback, it reaches only the allowed ports and the resolver")
@@ -263,7 +264,7 @@ if not SWITCH:
         report6, functions6 = start_node("--host", "::1")
         with Worker(functions6, report6["endpoint"]) as worker:
             reaches_node(worker)
-            equal(worker("status('/tail')")[0], 401)
+            equal(worker("status('/usage')")[0], 401)
 else:
     part("a pasta that cannot start is reported")
     os.chmod("/dev/net/tun", 0o600)
