@@ -43,7 +43,7 @@ class Scene:
 
     def intern(self, key):
         session = harness.patient_session(key["AccessKeyId"], key["SecretAccessKey"], region_name=harness.REGION)
-        return session.client("sqs", endpoint_url=self.node.api_url)
+        return session.client("sqs", endpoint_url=self.node.service("sqs").meta.endpoint_url)
 
     def delete_key(self, key):
         self.node.service("iam").delete_access_key(UserName="intern", AccessKeyId=key["AccessKeyId"])
