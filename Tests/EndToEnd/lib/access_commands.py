@@ -1,0 +1,75 @@
+"""The commands that the test of access does not draw. Every other command of the program must have an action."""
+
+# Commands that change no access, by the reason.
+HARMLESS = {
+    "it only reads": [
+        "account list", "archive export", "archive search", "backup verify", "bus catalog", "bus check", "bus list", "bus schema", "bus show",
+        "cell may-restart", "cell registry", "cell status", "cluster balance", "cluster keys list", "cluster members", "cluster watch",
+        "config check", "config get", "config history", "destination list", "destination show", "dlq export", "dlq list", "dlq peek", "doctor",
+        "edge crl", "edge list", "encryption status", "events", "explain", "export", "fleet show", "fleet status", "guardrail list",
+        "guardrail show", "iam list", "iam team list", "key list", "kit list", "kit show", "map", "network list", "policy explain",
+        "policy simulate", "principal list", "principal show", "rotate show", "rotate status", "source list", "source show", "stack diff",
+        "stack export", "stack list", "stack show", "store check", "subscription list", "subscription show", "subscription subscribers", "tail",
+        "tenant grants", "tenant list", "tenant usage", "top",
+    ],
+    "it changes no node": [
+        "env", "expression test", "help", "key token", "metrics", "openapi", "pattern test", "policy check", "schedule next", "simulate", "version",
+    ],
+    "it sends or deletes events, within the rights of its caller": [
+        "archive import", "bench fleet", "bench uplinks", "bus publish", "dlq purge", "dlq redrive", "function run", "replay",
+    ],
+    "it changes a resource, but no policy or credential of an account": [
+        "bus create", "destination create", "destination delete", "destination pause", "destination resume", "destination settings",
+        "destination update",
+    ],
+    "it changes how much is kept or served, but not for whom": ["dlq keep", "drain", "subscription when-full", "tenant quotas"],
+    "it changes how data is stored": [
+        "backup disable", "backup enable", "cell force-purge", "encryption enable", "kit rehearsed", "store scrub",
+    ],
+    "it changes where a cell runs, or which member leads": ["cell hand-over", "cell set-address", "cluster leave"],
+    "it restarts nodes, as the test does with `serve`": ["cell restart", "cluster update-pods"],
+}
+
+# Commands that change access, but need more than two single nodes with certificates from one CA. Each has the test that covers it.
+COVERED_ELSEWHERE = {
+    "cell add": "installation/joining.py",
+    "cell gateway": "installation/installed_gateway.py",
+    "cell go-alone": "backups/survivor_revocations.py",
+    "cell invite": "installation/joining.py",
+    "cell remove": "cells/cell_operations.py",
+    "cell retire": "installation/gone_machines.py",
+    "cell revoke": "installation/joining_again.py",
+    "cell revoke-token": "installation/joining.py",
+    "cluster grow": "installation/group_growth.py",
+    "cluster keys rotate": "clusters/membership.py",
+    "dev": "test_journeys.py",
+    "edge invite": "edges/edge_enrollment.py",
+    "edge label": "edges/fleet_commands.py",
+    "edge revoke": "edges/edge_enrollment.py",
+    "edge set": "edges/fleet_commands.py",
+    "encryption rotate": "encryption/root_key.py",
+    "fleet apply": "edges/fleet_commands.py",
+    "fleet remove": "edges/fleet_commands.py",
+    "fleet resume": "edges/fleet_commands.py",
+    "fleet rollback": "edges/fleet_commands.py",
+    "guardrail place": "installation/guardrail_distribution.py",
+    "iam team put": "console/console_sign_in.py",
+    "iam team remove": "console/console_sign_in.py",
+    "init": "installation/installation.py",
+    "join": "installation/joining.py",
+    "kit replace": "backups/replaced_kit.py",
+    "kit restore": "backups/offsite_restore.py",
+    "kit write": "backups/offsite_restore.py",
+    "promote": "backups/promotion.py",
+    "recover": "backups/later_revocations.py",
+    "rotate admin-token": "installation/rotation.py",
+    "rotate cancel": "../Node/BusbarTests/SecretRotationTests.swift",
+    "rotate edge-ca": "installation/rotation.py",
+    "rotate node-ca": "installation/rotation.py",
+    "rotate root-ca": "installation/rotation.py",
+    "rotate root-key": "installation/rotation.py",
+    "stack delete": "stacks/test_stack_records.py",
+    "stack deploy": "stacks/test_stack_commands.py",
+    "store repair": "durability/corruption.py",
+    "tenant grant": "installation/grants.py",
+}
