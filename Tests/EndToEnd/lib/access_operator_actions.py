@@ -22,6 +22,7 @@ from access_site import (
     trust_policy,
     xml,
 )
+from access_tenant_actions import disallow
 from session_tools import policy
 
 # The principals of commands, and a user of IAM.
@@ -78,8 +79,9 @@ def activate_key(run):
 
 @action("key activate", "key deactivate")
 def deactivate_key_after_crash(run):
-    """The node has started with the key inactive, and crashes just after its activation."""
-    fact = run.pick(fact for fact in keys(run) if fact.holder != IVY and not run.model.is_suspended(fact))
+    """A member has started with the key inactive, and crashes while the activation is only in its log."""
+    found = [fact for fact in keys(run) if run.site.home(fact.holder.account).is_member]
+    fact = run.pick(fact for fact in found if fact.holder != IVY and not run.model.is_suspended(fact))
     change_key(run, "deactivate", fact)
     run.restart("stopped", run.site.home(fact.holder.account))
     change_key(run, "activate", fact)
@@ -304,6 +306,8 @@ def restore(run, cell):
     if cell not in run.backups:
         back_up(run, cell)
     change_key(run, run.pick(["deactivate", "delete"]), key)
+    if cell == "west" and any(grants.allowed for grants in model.grants.values()):
+        disallow(run)
     directory, grants, loans = run.backups.pop(cell)
     retained = site.call(OWNER, "retained:GetResourcePolicy", ResourceArn=run.deliveries.retained_bus) if any(model.grants["retained"]) else {}
     classic = site.call(OWNER, "events:DescribeEventBus", Name=CLASSIC_BUS)

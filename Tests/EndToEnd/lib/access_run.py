@@ -65,7 +65,7 @@ class Run:
     def __init__(self, seed):
         self.seed, self.random = seed, random.Random(seed)
         self.model = Model()
-        self.site = Site(self.model)
+        self.site = Site(self.model, replicated="east" if seed % 2 else "west")
         self.steps, self.commands = [], set()
         # The backup of each cell that a restore may use, and what east's identity file has.
         self.backups, self.former_file = {}, set()

@@ -60,16 +60,18 @@ def xml(text, name):
 
 
 class Node(cluster.Node):
-    """A cell of one node. It gets the variables of NAME.env, as from systemd."""
+    """A single node, or the only member of a replicated cell. It gets the variables of NAME.env, as from systemd."""
 
-    def __init__(self, cell, account):
+    def __init__(self, cell, account, is_member):
         super().__init__(cell, f"{cell}-1", [account], gossip={})
         self.folder = Path(self.directory)
         self.file, self.identities, self.sealing_key = (self.folder / name for name in ("busbar.yaml", "identities.json", "sealing.key"))
         self.sealing_key.touch(0o600)
         self.sealing_key.write_text(os.urandom(32).hex())
         self.extra = {"identities": {"file": str(self.identities), "sealingKeyFile": str(self.sealing_key)}}
-        self.declared, self.variables = [], {}
+        if is_member:
+            self.extra["cell"] = {"name": cell, "members": {self.name: self.peer_address}}
+        self.is_member, self.declared, self.variables = is_member, [], {}
         self.api_port = self.ports["api"]
         self.connection = wire_client.Connection(self.api_port)
 
@@ -106,9 +108,9 @@ class Node(cluster.Node):
 
 
 class Site:
-    def __init__(self, model):
+    def __init__(self, model, replicated):
         self.model = model
-        self.west, self.east = Node("west", OWNER), Node("east", RESIDENT)
+        self.west, self.east = Node("west", OWNER, replicated == "west"), Node("east", RESIDENT, replicated == "east")
         self.nodes = {"west": self.west, "east": self.east}
         self.west.gossip["seeds"], self.east.gossip["seeds"] = [self.east.peer_address], [self.west.peer_address]
         self.webhooks = {name: Webhook() for name in FILE_NETWORKS + COMMAND_NETWORKS}
