@@ -120,6 +120,12 @@ def grant_and_revert(run, way):
     deploy(run, way, before)
 
 
+def ensure_stale_file(run):
+    if not any(file.is_stale for file in run.model.files.values()):
+        grant_and_revert(run, "reload")
+        run.compare()
+
+
 @action("config reload")
 def deploy_stale_files(run):
     deploy(run, run.pick(WAYS[:2]), {name: run.random.choice(run.model.files[name].versions) for name in editable(run)})
@@ -132,16 +138,15 @@ def repeat_files(run):
 
 @action("config reload", variants=WAYS)
 def deploy_newest_files(run, way):
-    versions = {name: file.newest for name, file in run.model.files.items() if file.is_stale}
-    require(versions)
-    deploy(run, way, versions)
+    ensure_stale_file(run)
+    deploy(run, way, {name: file.newest for name, file in run.model.files.items() if file.is_stale})
 
 
 @action("config reload")
 def confirm_stale_files(run):
     """The command fails if a file has a deleted secret, and applies the rest."""
     model = run.model
-    require(any(file.is_stale for file in model.files.values()))
+    ensure_stale_file(run)
     has_dead_keys = any(file.present & model.dead for file in model.files.values())
     run.operator(run.site.west, "config", "reload", "--yes", succeeds=None if has_dead_keys else True)
     for name, file in model.files.items():

@@ -245,7 +245,10 @@ def put_guardrail(run, guardrail, *words, **options):
     ]
     run.note(f"a policy that denies {sorted(guardrail.denied)}")
     for node in run.site.nodes.values():
-        run.operator(node, "guardrail", "put", "rail", run.site.scratch(policy(*statements)), *words, **options)
+        hosted = [fact.holder.account for fact in run.model.all("principal") if run.site.home(fact.holder.account) is node]
+        # An attachment that binds no account of the cell may be a typo.
+        consent = ["--yes"] if words[:1] == ("--attach",) and not any(words[1] in run.model.names(account) for account in hosted) else []
+        run.operator(node, "guardrail", "put", "rail", run.site.scratch(policy(*statements)), *words, *consent, **options)
 
 
 @action("guardrail put", variants=("first", "again"))
