@@ -76,7 +76,7 @@ struct GoAloneCommand: AsyncParsableCommand {
         // The store takes the bucket's access only once the operator has agreed.
         let stored: CellState = try Self.state(after: Self.requireLog(in: node.dataDirectory), in: node.store)
         try Confirmation.review(Self.plan(for: node, leaving: stored), question: "Continue alone?", yes: yes)
-        let later: LaterAccess = LaterAccess(in: node.dataDirectory, config: config, node: node, consent: .reporting)
+        let later = LaterAccess(in: node.dataDirectory, config: config, node: node, consent: .reporting)
         let lines = try Self.leaveCell(node.store, taking: later) { state in
             try CellDirectory.noteStandby(in: node.dataDirectory)
             try Self.renewStore(of: node)

@@ -120,7 +120,7 @@ struct GoAloneSurvivor {
         try asOwner {
             let begin: () throws -> Void = { try GoAloneProgress(others: others).write(in: data) }
             if CellDirectory.exists(in: data) {
-                let later: LaterAccess = LaterAccess(in: data, config: file, node: node, consent: .reporting)
+                let later = LaterAccess(in: data, config: file, node: node, consent: .reporting)
                 _ = try GoAloneCommand.leaveCell(node.store, taking: later, willChange: begin) { state in
                     try CellDirectory.noteStandby(in: data)
                     try GoAloneCommand.renewStore(of: node)

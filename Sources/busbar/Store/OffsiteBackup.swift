@@ -133,7 +133,7 @@ final class OffsiteBackup {
                 opens: { [config] in (try? RootKeyCheck.open($0, with: config)) != nil },
                 warn: { StandardStreams.say("warning: \($0)") }
             ).settle
-        let later: LaterAccess = LaterAccess(in: store.directory, config: config, node: node, consent: consent)
+        let later = LaterAccess(in: store.directory, config: config, node: node, consent: consent)
         restore.review = consent.review
         restore.laterAccess = { latest, time in
             let found: LaterAccess.Found? = later.replacedState(of: latest, after: time)

@@ -154,7 +154,7 @@ struct RecoverCommand: AsyncParsableCommand {
         let selection: GroupSelection<RecoverySource> = try GroupSelection(sources, choosing: choices)
         let removals: LaterRemovals = try LaterRemovals(among: selection.roster.names, kit: kit)
         try removals.report(isRehearsal: rehearse)
-        let terminal: RecoveryTerminal = RecoveryTerminal(yes: yes, consent: consent)
+        let terminal = RecoveryTerminal(yes: yes, consent: consent)
         if rehearse {
             let host: RehearsalPlaces =
                 RehearsalPlaces(address: address, scratch: scratch, hasCheckedRemovals: removals.isComplete)

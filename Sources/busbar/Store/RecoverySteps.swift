@@ -93,7 +93,7 @@ final class RecoverySteps: RecoveryStepPort {
     func restore(until time: Timestamp?, homesElsewhere: [AccountID: String]) throws -> RestoredTimes {
         let node: NodeConfiguration = try node()
         let from: RestorePipeline.Source = try backup().map { .bucket($0) } ?? .directory(source.name, log: nil)
-        var pipeline: RestorePipeline = RestorePipeline(from, into: layout.data, node: node, consent: source.consent)
+        var pipeline = RestorePipeline(from, into: layout.data, node: node, consent: source.consent)
         pipeline.config = config
         pipeline.kit = source.kit
         pipeline.readsBucket = source.hasBucket && !isRehearsal

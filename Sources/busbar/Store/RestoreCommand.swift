@@ -98,7 +98,7 @@ struct RestoreCommand: AsyncParsableCommand {
         let directory = try data ?? Self.dataDirectory(in: config ?? "")
         guard !empty else { return try Self.setAside(memberIn: directory) }
         let node = config.flatMap { try? TenantFiles($0).configuration }
-        var pipeline: RestorePipeline = RestorePipeline(
+        var pipeline = RestorePipeline(
             .directory(backup, log: log),
             into: directory,
             node: node,

@@ -29,7 +29,10 @@ final class StateLeader {
 
     /// `state` is the one with which the node has started.
     init(_ node: RunningNode, term: UInt64, state: CellState) {
-        (self.node, self.term, initial, applied) = (node, term, state, node.configuration)
+        self.node = node
+        self.term = term
+        initial = state
+        applied = node.configuration
     }
 
     func note(_ request: StateRequest, from member: String) { requests[member] = (request, .now) }

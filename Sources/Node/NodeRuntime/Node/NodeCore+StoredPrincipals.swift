@@ -23,7 +23,7 @@ extension NIOLoopBound<NodeCore> {
             }
         }
         let earlier: EarlierPrincipals = try await NIOThreadPool.singleton.runIfActive { [rows] in
-            let state: CellState = try CellState(rows: rows)
+            let state = try CellState(rows: rows)
             var waiting: [IdentityCommand] = []
             do { waiting = try CommandQueue(in: data).commands().filter { !state.hasRun($0) } } catch {
                 log.warning("the waiting commands cannot be read", metadata: ["reason": "\(error)"])

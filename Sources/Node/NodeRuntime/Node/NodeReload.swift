@@ -181,7 +181,7 @@ struct NodeReload: Sendable {
         )
     }
 
-    var tables: AccountTables { AccountTables(identities.accounts, quotas: quotas) }
+    var tables: AccountTables { AccountTables(shared.marking(identities.accounts), quotas: quotas) }
 
     mutating func takeIdentities(isConfirmed: Bool, _ report: inout ReloadReport) {
         let former: CellState = identities.state

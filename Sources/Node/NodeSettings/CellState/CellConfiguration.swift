@@ -44,6 +44,7 @@ package struct CellConfiguration: Sendable {
             }
         }
         accounts.apply(to: &node)
+        SuspendedSettings.mark(&node.accounts, in: state)
         problems.merge(accounts.problems) { $1 }
         if let account = node.accounts.first(where: { !covers($0.id) }) {
             problems[.certificateCoverage] = "its certificate does not cover account \(account.id)"

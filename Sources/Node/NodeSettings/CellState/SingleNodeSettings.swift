@@ -139,6 +139,7 @@ package struct SingleNodeSettings: Sendable {
         var problems: [String] = offsite.problem.map { [$0] } ?? []
         node.offsite = editor.own.suspendsOffsite || Isolation.isOn ? nil : offsite.settings
         if SettingsLedger(in: stored) == nil { problems.append("it cannot read what commands have set") }
+        node.accounts = marking(node.accounts)
         let inForce: [String: String] = SuspendedSettings.entries(of: state)
         let edits: [Setting] = SettingKey.settings(in: written).edits(to: SettingKey.settings(in: inForce))
         guard !edits.isEmpty else { return problems }
@@ -151,6 +152,13 @@ package struct SingleNodeSettings: Sendable {
             problems.append("it cannot read what commands have set: \(error)")
         }
         return problems
+    }
+
+    /// The accounts, with a mark on those that a suspended setting may concern.
+    package func marking(_ accounts: [NodeConfiguration.Account]) -> [NodeConfiguration.Account] {
+        var marked: [NodeConfiguration.Account] = accounts
+        SuspendedSettings.mark(&marked, in: state)
+        return marked
     }
 
     /// The settings of the file that are not in force.

@@ -60,7 +60,7 @@ package struct NodeConfiguration: Sendable {
         /// Whether the account declares roles that are not in ``principals``, because a reload has refused them.
         package var hasRefusedRoles = false
         package var quotas: [Quota: Int] = [:]
-        /// Whether a file has suspended some rights of its users or roles.
+        /// Whether a file has suspended some rights of its users or roles, or a setting that grants it something.
         package var hasSuspendedRights: Bool = false
 
         package init(

@@ -1,3 +1,4 @@
+import Authorization
 import EventModel
 import Replication
 
@@ -12,6 +13,28 @@ package enum SuspendedSettings {
             }
         }
         return entries
+    }
+
+    /// Marks the accounts that a suspended setting may concern, so that their refused deliveries wait.
+    static func mark(_ accounts: inout [NodeConfiguration.Account], in state: CellState) {
+        for suspension in state.suspensions where SettingKey.name(of: suspension.key) != nil {
+            let values: [JSONValue] = ([state.entries[suspension.key]] + suspension.values).compactMap(json)
+            let grantees: [Grantee] = values.flatMap(holders).compactMap { Grantee($0) }
+            for (index, account) in accounts.enumerated() {
+                let place: OrganizationPlace? = account.organizationID.map {
+                    OrganizationPlace(id: $0, paths: account.organizationPaths)
+                }
+                if grantees.contains(where: { $0.covers(account.id, at: place) }) {
+                    accounts[index].hasSuspendedRights = true
+                }
+            }
+        }
+    }
+
+    /// To whom the grants in a value apply. One that lists no accounts applies to all.
+    private static func holders(in value: JSONValue) -> [String] {
+        if let grants = value.array ?? value.object?["brokers"]?.array { return grants.flatMap(holders) }
+        return value.object?["accounts"]?.array?.compactMap(\.string) ?? ["*"]
     }
 
     /// Whether a setting would allow less if it had to agree with another value.
