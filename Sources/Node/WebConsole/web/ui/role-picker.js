@@ -20,7 +20,8 @@ const listRoles = (visit) =>
   });
 
 /** @param {string} role As XML. */
-const isOfBusbar = (role) => /<Description>Created by (busbar subscription|the console) |<Path>\/busbar-teams\//.test(role);
+const isOfBusbar = (role) =>
+  /<Description>Created by (busbar subscription|the console) |<Path>\/busbar-teams\//.test(role);
 
 /** @param {Fields[]} statements */
 const policy = (statements) =>
@@ -51,7 +52,8 @@ export function rolePicker(service, value) {
     none: isRequired ? undefined : "No role",
     more(listed) {
       roles = listed;
-      const [own, none] = [{ [fresh]: "Create a role for this" }, hasPlaceholders() && { [placeholder]: "Placeholder" }];
+      const own = { [fresh]: "Create a role for this" };
+      const none = hasPlaceholders() && { [placeholder]: "Placeholder" };
       return Object.keys(listed ?? {}).length === 0 ? { ...none, ...own } : { ...own, ...none };
     },
   });
