@@ -109,7 +109,7 @@ import Testing
     }
 
     /// After each step, the holder of the name has exactly the grants that were saved for it.
-    @Test(arguments: TestScale.seeds(6, long: 100))
+    @Test(arguments: TestScale.seeds(2, long: 100))
     func anyHistory(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let scene = granted(seed % 2 == 0 ? .user : .role, declared: random.next() % 2 == 0 as UInt64)

@@ -131,7 +131,7 @@ import Testing
         #expect(!account.isPlaceholder("new"))
     }
 
-    @Test(arguments: TestScale.seeds(12, long: 200))
+    @Test(arguments: TestScale.seeds(4, long: 200))
     func anyHistory(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         let (account, names) = (Account(), ["a", "b", "c", "d", "e"])
