@@ -75,7 +75,8 @@ class Credentials:
             connection = http.client.HTTPSConnection("127.0.0.1", self.site.tls_port, context=context)
             connection.request("POST", "/cloudevents/default", event, {"content-type": "application/cloudevents+json"})
             response = connection.getresponse()
-            expected = (200 if self.model.may(fact.holder, "publish") else 403) if self.model.works(fact) else 401
+            is_allowed = self.model.works(fact) and self.model.may(fact.holder, "publish")
+            expected = 200 if is_allowed else 403 if self.model.holds(fact) else 401
             yield f"the status for the {fact}", expected, response.status, response.read().decode()
             connection.close()
 
