@@ -301,6 +301,27 @@ def back_up(run, cell):
     run.backups[cell] = (directory, dict(run.model.grants), set(run.model.all("loan")))
 
 
+def bus_policies(run):
+    """The texts of the retained and the classic bus, or None."""
+    site = run.site
+    status, text = site.attempt(site.west, site.anchors[OWNER], "retained:GetResourcePolicy", ResourceArn=run.deliveries.retained_bus)
+    harness.check(status == 200 or "has no policy" in text, text)
+    retained = json.loads(text)["PolicyDocument"] if status == 200 else None
+    return retained, site.call(OWNER, "events:DescribeEventBus", Name=CLASSIC_BUS).get("Policy")
+
+
+def put_bus_policies(run, retained, classic):
+    had_retained, had_classic = bus_policies(run)
+    if retained:
+        run.call(OWNER, "retained:PutResourcePolicy", ResourceArn=run.deliveries.retained_bus, PolicyDocument=retained)
+    elif had_retained:
+        run.call(OWNER, "retained:DeleteResourcePolicy", ResourceArn=run.deliveries.retained_bus)
+    if classic:
+        run.call(OWNER, "events:PutPermission", EventBusName="news", Policy=classic)
+    elif had_classic:
+        run.call(OWNER, "events:RemovePermission", EventBusName="news", RemoveAllPermissions=True)
+
+
 @action("restore", "backup make", variants=("west", "east"))
 def restore(run, cell):
     """Something is revoked after the backup. Afterwards the owner puts its policies again, which ends the Denies of the backup."""
@@ -312,8 +333,7 @@ def restore(run, cell):
     if cell == "west" and any(grants.allowed for grants in model.grants.values()):
         disallow(run)
     directory, grants, loans = run.backups.pop(cell)
-    retained = site.call(OWNER, "retained:GetResourcePolicy", ResourceArn=run.deliveries.retained_bus) if any(model.grants["retained"]) else {}
-    classic = site.call(OWNER, "events:DescribeEventBus", Name=CLASSIC_BUS)
+    policies = bus_policies(run)
     with run.node_is(run.pick(["stopped", "killed"]), site.nodes[cell]):
         run.operator(site.nodes[cell], "restore", directory)
     run.deliveries.forget_waiting(cell)
@@ -323,8 +343,5 @@ def restore(run, cell):
     model.grants = {kind: latest[kind].restored(grants[kind]) for kind in latest}
     model.remove(*set(model.all("loan")) - loans)
     run.compare()
-    if retained.get("PolicyDocument"):
-        run.call(OWNER, "retained:PutResourcePolicy", ResourceArn=run.deliveries.retained_bus, PolicyDocument=retained["PolicyDocument"])
-    if classic.get("Policy"):
-        run.call(OWNER, "events:PutPermission", EventBusName="news", Policy=classic["Policy"])
+    put_bus_policies(run, *policies)
     model.grants = latest
