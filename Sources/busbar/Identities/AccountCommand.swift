@@ -1,3 +1,4 @@
+import AccessReview
 import AdminAPI
 import ArgumentParser
 import EventModel
@@ -36,6 +37,8 @@ struct AccountCommand: AsyncParsableCommand {
         var quota: [String] = []
         @Flag(help: "Add the account although another cell is known to host it.")
         var force: Bool = false
+        @Flag(help: "Do not ask before the account leaves an organization or a path, with its guardrails and limits.")
+        var yes: Bool = false
         @OptionGroup var node: IdentityOptions
 
         func validate() throws {
@@ -67,7 +70,28 @@ struct AccountCommand: AsyncParsableCommand {
                 $0.quotas = quotas.isEmpty ? nil : QuotaValues(quotas)
                 $0.force = force ? true : nil
             }
-            node.report(try place(for: id).change(\.putAccount, input), "Account \(id)", is: "stored")
+            let place: IdentityPlace = try place(for: id)
+            if organization != nil || noOrganization, node.identities == nil,
+                let present = try place.tenants().first(where: { $0.account == id })
+            {
+                try Confirmation.review(change(from: present), yes: yes)
+            }
+            node.report(try place.change(\.putAccount, input), "Account \(id)", is: "stored")
+        }
+
+        /// The command names an organization, but not the guardrails and the limits of grants that depend on the former one.
+        private func change(from present: TenantFiles.Tenant) -> AccessChange {
+            func entries(_ organization: String?, _ paths: [String]) -> Set<AccessEntry> {
+                let places: [String] = organization.map { [$0] + paths } ?? []
+                let items: [String] = places.map { "the guardrails and the limits of grants for \($0)" }
+                return Set(items.map { AccessEntry(.attachment, holder: "account \(present.account)", item: $0) })
+            }
+            let keepsPaths: Bool = organizationPath.isEmpty && organization == present.organization
+            return AccessChange(
+                before: entries(present.organization, present.organizationPaths),
+                after: entries(organization, keepsPaths ? present.organizationPaths : organizationPath),
+                request: AccessIntent(replaces: [.init(.attachment)])
+            )
         }
 
         /// A running cell checks by itself whether a new account is free.

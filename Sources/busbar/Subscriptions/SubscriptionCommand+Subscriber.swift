@@ -25,8 +25,8 @@ extension SubscriptionCommand {
             discussion: """
                 For a retained bus, this creates the subscriber NAME and the role subscriber-NAME in your account. For a \
                 classic bus, it creates a rule on that bus, and in your account a bus, a rule and a role named \
-                subscription-NAME. Repeat the command to finish, repair or change the subscription: what you do not name stays. An account's first role \
-                ends new placeholder roles.
+                subscription-NAME. Repeat the command to finish, repair or change the subscription: what you do not \
+                name stays.
                 """
         )
 

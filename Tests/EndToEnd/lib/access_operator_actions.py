@@ -201,7 +201,7 @@ def change_organization(run):
     model = run.model
     account = run.pick(each for each in (FORMER, PASSING) if model.has("principal", Principal(each)))
     organization = run.pick(set(ORGANIZATIONS) - {model.organizations[account]})
-    run.operator(run.site.home(account), "account", "put", account, "--organization", organization)
+    run.operator(run.site.home(account), "account", "put", account, "--organization", organization, "--yes")
     model.organizations[account] = organization
 
 

@@ -132,3 +132,12 @@ def test_a_network_keeps_what_a_command_does_not_name(node):
     ask(node, "network", "put", "erp", "--to", harness.B, status=64, says=f"Gain: {A} is no longer subject to the limit")
     ask(node, "network", "put", "erp", "--without", "publicHosts", "--without", "ports")
     assert entry() == {"accounts": [A], "networks": ["10.2.0.0/16"]}
+
+
+def test_an_account_leaves_its_organization_only_with_consent(node):
+    put = ("account", "put", A)
+    ask(node, *put, "--organization", "o-acme")
+    for option in (["--no-organization"], ["--organization", "o-other"]):
+        ask(node, *put, *option, status=64, says=f"Gain: account {A} is no longer subject to the guardrails and the limits of grants for o-acme")
+    ask(node, *put, "--organization", "o-acme", says="stored already")
+    ask(node, *put, "--no-organization", "--yes", says="is stored.")

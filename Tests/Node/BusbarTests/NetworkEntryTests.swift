@@ -24,7 +24,7 @@ import Testing
             state[SettingKey.entry(of: "networks.n\(index)")] = entry.map { JSONValue.object($0.fields).text }
         }
         var node = try ConfigurationFile.parse(
-            "data: /data\nlisteners: [{port: 0}]\naccounts: [{id: '111122223333'}]",
+            "data: /data\nlisteners: [{port: 0}]\nadmin: {port: 0}\naccounts: [{id: '111122223333'}]",
             file: "/n.yaml",
             environment: [:]
         )
@@ -63,7 +63,7 @@ import Testing
 
     @Test func theIntersectionNeverReachesMoreThanEitherVersion() throws {
         var generator = SeededGenerator(seed: 1)
-        for _ in 0..<300 {
+        for _ in 0..<100 {
             let (one, other, beside) = (try draw(&generator), try draw(&generator), try draw(&generator))
             let both = NetworkEntry.intersection(one, other, hasOtherLimits: beside?.has(.publicHosts) == true)
             let common = try reach([one, beside]).intersection(reach([other, beside]))

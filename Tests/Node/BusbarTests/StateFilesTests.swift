@@ -170,6 +170,7 @@ import Transport
         if let text { try DurableFile.write(text, to: standby.identities) }
         #expect(try reload(standby).applied.isEmpty && keys(standby) == [id])
         #expect(standby.files.errors.isEmpty == (text == nil))
+        #expect((standby.files.missingIdentityFile(in: state) != nil) == (text == nil))
     }
 
     @Test func anErrorInAnAccountKeepsNoRevokedKey() throws {

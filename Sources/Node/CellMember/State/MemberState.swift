@@ -77,6 +77,7 @@ final class MemberState {
         due = max(due, occasion)
         try refresh()
         report.refused += files.errors.filter { !report.refused.contains($0) }
+        if let missing = state.flatMap(files.missingIdentityFile) { report.refused.append(missing) }
         if state == nil {
             report.refused += (reading?.problems ?? []).map { .init(file: files.file, reason: $0.description) }
         }

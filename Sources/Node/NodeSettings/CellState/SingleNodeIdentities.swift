@@ -85,6 +85,7 @@ package struct SingleNodeIdentities: Sendable {
         state.noteIdentities(since: former)
         resolved = try CellAccounts(state, secrets: files.secrets, after: resolved)
         refusals = files.errors + files.refusals(refused)
+        if let missing = files.missingIdentityFile(in: state) { refusals.append(missing) }
         for id in resolved?.keysWithoutSecret ?? [] {
             let reason: String =
                 "it does not work, because the file lacks its current secret, and the store has no copy that a sealing key "
