@@ -53,13 +53,13 @@ extension StateFiles {
 
     /// A missing identity file changes nothing, so a reload must not pass for the removal of its keys.
     package func missingIdentityFile(in state: CellState) -> ReloadRefusal? {
-        guard identities.isMissing, let path = configuration.identities?.file,
-            let known = state.file(.identities, of: configuration.node),
+        guard identities.isMissing, let known = state.file(.identities, of: configuration.node),
             state.entriesOfIdentityFile.contains(where: { known[$0] != nil && state.entries[$0] != nil })
         else { return nil }
         let reason: String =
-            "it is missing, so its accounts and keys stay in force. Put it back, or remove them with `busbar tenant remove`"
-        return ReloadRefusal(file: path, reason: reason)
+            "the identity file is missing, so its accounts and keys stay in force. Put it back, or remove them with "
+            + "`busbar tenant remove`"
+        return ReloadRefusal(file: configuration.identities?.file ?? file, reason: reason)
     }
 
     /// Whether a source is a version that another has succeeded.
