@@ -145,6 +145,15 @@ import Testing
         #expect(try outcome.store.value(at: "target/1") == Self.json("{'target':\(narrow)}"))
     }
 
+    @Test func aRuleWhoseRouteIsUnchangedIsNotListed() throws {
+        let target = Self.target("t", Self.foreign)
+        let outcome = try restore(
+            [rule: Self.rule(target)],
+            over: [rule: Self.rule(target, more: ",'description':'d'")]
+        )
+        #expect(try outcome.store.value(at: rule) == Self.rule(target) && outcome.notes.isEmpty)
+    }
+
     @Test(arguments: [
         "api-destination endpoint", "mqtt-destination url", "mqtt-destination topic", "mqtt-source url",
         "mqtt-source bus",

@@ -97,7 +97,8 @@ extension StoredTable {
         // Events, and how far they have come.
         "archive/", "deleted-archive/", "replay/", "retained-log/", "log-events/", "log-stream/", "kept-queue/",
         "queue-removal/", "subscriber-position/", "subscriber-detachment/", "former-target/", "peer/window",
-        "schedule-clock", "schedule-count/", "schedule-due/", "function-code/",
+        "schedule-clock", "schedule-count/", "schedule-due/", "function-code/", "bulk-function-code/",
+        "webhook-receipts/", "calls/", "peer/inbox/",
         // What the owner of a bus knows of a subscriber, whose access its policy and its revocations decide.
         "bus-reader/",
         // It only hides fields.

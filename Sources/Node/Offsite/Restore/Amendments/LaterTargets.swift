@@ -1,7 +1,6 @@
 import Backups
 import EventModel
 import RuleCatalog
-import Scheduler
 import StorePorts
 
 /// A rule keeps a target outside its account only if the latest state has it too, and then gives it no more than that state does.
@@ -14,8 +13,8 @@ struct LaterTargets: RestoreAmendment {
         var changed: [String] = []
     }
 
-    /// What decides which events the targets of a rule get, besides its state and its schedule.
-    private static let ruleFields: [String] = ["pattern", "roleArn"]
+    /// What decides which events the targets of a rule get, besides its state.
+    private static let ruleFields: [String] = ["pattern", "schedule", "scheduleAsGiven", "roleArn"]
     /// A target keeps its `key` and its `orderBy`, under which its waiting deliveries are filed.
     private static let targetFields: [String] = ["definition", "subscription", "author", "givesWay"]
     private static let deadLetters: [String] = ["definition", "DeadLetterConfig"]
@@ -58,7 +57,7 @@ struct LaterTargets: RestoreAmendment {
                     && (isOutside || $0[path: Self.deadLetters] == earlier[path: Self.deadLetters])
             }
             if !outside.isEmpty, let same {
-                for field in Self.targetFields { target[field] = same[field] }
+                target.take(Self.targetFields, from: same)
                 leavesAccount = true
                 isChanged = isChanged || target != earlier
             } else if !outside.isEmpty {
@@ -71,12 +70,11 @@ struct LaterTargets: RestoreAmendment {
         }
         var rule: JSONObject = former
         if leavesAccount, let later {
-            for field in Self.ruleFields { rule[field] = later[field] }
-            rule[expression: "schedule"] = later[expression: "schedule"]
-            if rule["state"]?.string != Rule.State.disabled.rawValue { rule["state"] = later["state"] }
+            rule.take(Self.ruleFields, from: later)
+            if rule["state"]?.string != Rule.State.disabled.rawValue { rule.take(["state"], from: later) }
         }
         if isChanged || rule != former { findings.changed.append(address.title("rule")) }
-        if former["targets"] != nil { rule["targets"] = .array(targets) }
+        if former["targets"]?.array ?? [] != targets { rule["targets"] = .array(targets) }
         guard rule != former else { return }
         try rows.write(JSONValue.object(rule).bytes, at: key)
     }
@@ -88,5 +86,12 @@ struct LaterTargets: RestoreAmendment {
         revision["target"] = .object(target)
         // The later definition may have an expression.
         try rows.write(JSONValue.object(revision).bytes, at: key, format: StoreMark.formatWithKeeping)
+    }
+}
+
+extension JSONObject {
+    /// Setting a field moves it to the end, which would count as a change. So equal ones are left alone.
+    fileprivate mutating func take(_ fields: [String], from other: JSONObject) {
+        for field in fields where self[field] != other[field] { self[field] = other[field] }
     }
 }
