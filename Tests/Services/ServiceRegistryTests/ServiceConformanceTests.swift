@@ -71,7 +71,8 @@ import Testing
             }
             try cluster.advance()
             #expect(try east.undeclaredRows() == [], "declare these rows in a StoredTable")
-            #expect(try RevivedFields.find(in: east, of: mover) == [], "add these to an amendment of the restore")
+            let revived = try RevivedFields.find(in: east, of: mover)
+            #expect(revived.isEmpty, "add these to an amendment of the restore: \(revived)")
             east = try east.failedOver()
             try expectIntact(mover, east, "failover")
             east = try east.restarted()
