@@ -8,10 +8,10 @@ package struct SubscriberRule: Sendable {
 
         package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-        package static let requestTags: Self = Self(rawValue: 1)
-        package static let resourceTags: Self = Self(rawValue: 2)
-        package static let pattern: Self = Self(rawValue: 4)
-        package static let target: Self = Self(rawValue: 8)
+        package static let requestTags = Self(rawValue: 1)
+        package static let resourceTags = Self(rawValue: 2)
+        package static let pattern = Self(rawValue: 4)
+        package static let target = Self(rawValue: 8)
         package static let all: Self = [.requestTags, .resourceTags, .pattern, .target]
 
         private static let prefixes: [(prefix: String, group: Self)] = [

@@ -28,7 +28,7 @@ package struct AccessIntent: Equatable, Sendable {
     }
 
     /// A restore or an earlier file, which sets all access and asks for none in particular. So each of its gains needs consent.
-    package static let replacingAll: AccessIntent = AccessIntent(
+    package static let replacingAll = AccessIntent(
         replaces: Set(AccessEntry.Kind.allCases.map { Scope($0) })
     )
 

@@ -135,7 +135,7 @@ struct RowChanges {
         var reader = RawReader(bytes)
         var value: [UInt8] = []
         while reader.remaining > 0 {
-            let row: Row = try Row(&reader)
+            let row = try Row(&reader)
             switch row.operation {
             case .put: batch.put(row.family, row.first, row.second)
             case .remove where row.family == .configuration: batch.removeConfiguration(row.first)
@@ -160,7 +160,7 @@ struct RowChanges {
         var reader = RawReader(bytes)
         var changes: [(key: String, entry: ConfigurationEntry?)] = []
         while reader.remaining > 0 {
-            let row: Row = try Row(&reader)
+            let row = try Row(&reader)
             if row.operation == .putReferring { _ = EventReference(&reader) }
             guard row.family == .configuration else { continue }
             let key = String(decoding: row.first, as: UTF8.self)

@@ -61,7 +61,9 @@ package struct FileInput: Codable, Equatable, Sendable {
                 from: source == .settings ? source.entries(in: state.entries) : state.declared(by: source)
             )
         }
-        keys += state.suspensions(in: source, decidedBy: member, intent).map(\.key)
+        // A file can end the suspension of another member, but must not remove what it has never had.
+        keys += state.suspensions(in: source, decidedBy: member, intent)
+            .filter { $0.files[member] != nil || state.agrees(with: file[$0.key], at: $0.key) }.map(\.key)
         for key in keys {
             // These wait until the cell shares the section.
             let waits: Bool = !state.sharesOffsite && SettingKey.name(of: key).map(SettingKey.isOffsite) == true

@@ -98,6 +98,9 @@ struct FileReview {
         if value == present { return remember(declaration, applied: value) }
         if value != nil, value == declaration.applied { return remember(declaration, applied: value) }
         guard input.intent > .note else { return }
+        if isUnknown, input.intent < .confirm {
+            return refuse(key, "not applied, because it was held back before the restore. \(Self.consent)")
+        }
         guard let path = IdentityKey(key) else {
             guard value != declaration.applied else { return remember(declaration, applied: value) }
             return isEarlier ? refuseAsEarlier(key, value) : change(declaration, to: value)
@@ -113,7 +116,7 @@ struct FileReview {
     /// Refuses the edits that cannot reach their account, so that they do not pass for applied. They are offered again, and so apply if
     /// a moved account returns. With consent, the file lets go of the account.
     private mutating func refusesUngoverned(_ key: String, _ value: String?) -> Bool {
-        guard let path: IdentityKey = IdentityKey(key) else { return false }
+        guard let path = IdentityKey(key) else { return false }
         let hasMoved: Bool = state.editsDepartedAccount(key, to: value)
         guard
             hasMoved || isReplaced && value == nil && state.entries[key] != nil && state.declaration(of: key).isAdopted
@@ -125,7 +128,7 @@ struct FileReview {
         guard input.changes[path.root] == .some(nil) else {
             let remedy: String =
                 path.isAccessKey
-                ? "The key still works there: revoke it with `busbar key delete \(path.name)`"
+                ? "Unless you have revoked the key there, run `busbar key delete \(path.name)` in that cell"
                 : "Make the change with a command"
             refusals[key] = "not applied, because \(cause). \(remedy), and remove the account from the file"
             return true

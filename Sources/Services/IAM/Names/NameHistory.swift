@@ -73,7 +73,8 @@ package final class NameHistory {
         let former: [PrincipalKey] = declared.updateValue(present, forKey: account) ?? present
         let replaced: [PrincipalKey] = removed.removeValue(forKey: account) ?? []
         guard former != present || !replaced.isEmpty else { return }
-        let (before, after) = (Set(former), Set(present))
+        let before = Set(former)
+        let after = Set(present)
         for name in former.filter({ !after.contains($0) }) + replaced {
             // The ID of a declared principal follows from its ARN, so its successor would pass for it.
             let seed: String = "\(account) \(name) \(context.clock.now.milliseconds)"

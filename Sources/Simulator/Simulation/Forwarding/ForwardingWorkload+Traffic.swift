@@ -150,7 +150,10 @@ extension ForwardingWorkload {
                 }
                 noteLetter(content, key: letter.key, event, site)
             }
-            node.router.queues.remove(letters.map(\.key), from: queue, receivers: letters.receivers) { _ in }
+            node.router.queues.remove(letters.map(\.key), from: queue, receivers: letters.receivers) { [weak node] _ in
+                // As a purge does. Otherwise, the health records show the letters until their next review.
+                node?.router.context.noteChange(ofLettersIn: queue, lost: 0)
+            }
         }
     }
 
