@@ -59,9 +59,10 @@ enum StringKeyTable {
         "Polling": ["pollers", "receipts", "removed", "runningGroups"],
         "Queues": ["QueueKey", "QueueTenant", "attempts"],
         "Replication": [
-            "Member", "accounts", "changes", "declarations", "declared", "deleted", "deletedSecrets", "entries",
-            "files", "found", "holders", "inactive", "inner", "known", "lines", "maps", "members", "moving", "names",
-            "newAccounts", "pending", "places", "refusals", "waiting",
+            "Member", "accounts", "after", "arriving", "before", "changes", "declarations", "declared", "deleted",
+            "deletedSecrets", "disowned", "entries", "files", "found", "heldBack", "holders", "inactive", "inner",
+            "isLifted", "known", "lines", "maps", "members", "moving", "named", "names", "pending", "places",
+            "refusals", "suspended", "waiting",
         ],
         "RetainedBuses": ["fields"],
         "RetainedModel": ["RetainedARN"],

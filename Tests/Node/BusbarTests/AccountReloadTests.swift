@@ -109,7 +109,8 @@ import Testing
         ),
         ReloadCase(
             "no identity file any more",
-            [("identities:", "#")]
+            [("identities:", "#")],
+            refused: ["the identity file is missing, so its accounts and keys stay in force"]
         ),
     ]
 

@@ -17,7 +17,22 @@ enum RevivedFields {
     private static let outsider = "987654321098"
 
     /// The fields that send nothing to what they name, and admit nobody.
-    private static let harmless: Set<String> = []
+    private static let harmless: Set<String> = [
+        // The resource itself, or where its events come from.
+        "archive/ bus", "event-source-mapping/ queue", "former-target/ bus", "log-delivery/ bus",
+        "log-delivery/ fields resourceArns", "pipe/ source", "replay/ archive", "retained-bus/ arn",
+        "retained-log/ bus", "subscriber/ arn", "subscriber/ bus",
+        // These can only be in the own account.
+        "log-delivery/ fields deliveryDestinationArn",
+        "log-delivery/ fields deliveryDestinationConfiguration destinationResourceArn", "replay/ bus",
+        // It repeats the target's `arn`, to which the deliveries go.
+        "rule/ targets definition Arn",
+        // Records, which decide no access.
+        "bus-reader/ bus", "bus-reader/ subscriber", "bus-reader/ target", "target-health/ condition outage message",
+        "target-health/ condition target", "target-health/ rule",
+        // It only hides fields.
+        "deleted-bus-policy/ policy",
+    ]
 
     static func find(in node: some ServiceHost, of account: AccountID) throws -> [String] {
         let rows = try node.wait {
