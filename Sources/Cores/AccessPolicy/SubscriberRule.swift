@@ -1,4 +1,5 @@
 import EventModel
+import SansIO
 
 /// The classic rule that would do what a subscriber does, for a request that stores or uses the subscriber.
 package struct SubscriberRule: Sendable {
@@ -58,5 +59,17 @@ package struct SubscriberRule: Sendable {
         rule.known.formUnion(facts)
         rule.keys += values
         return rule
+    }
+}
+
+extension SubscriberRule: Equatable {
+    /// Compares texts as bytes.
+    package static func == (left: SubscriberRule, right: SubscriberRule) -> Bool {
+        left.creator == right.creator && left.known == right.known && left.texts == right.texts
+    }
+
+    private var texts: [[TextKey]] {
+        let lists: [[String]] = [[bus, name], actions] + keys.map { [$0.key] + $0.values }
+        return lists.map { list in list.map { TextKey($0) } }
     }
 }

@@ -78,6 +78,7 @@ extension AccessRequest {
             && isFromPoller == other.isFromPoller && hasServiceOrigin == other.hasServiceOrigin
             && Self.areSame(resourceAliases, other.resourceAliases) && sourceOrganization == other.sourceOrganization
             && hasUnknownAliases == other.hasUnknownAliases && isForSomeEvent == other.isForSomeEvent
+            && rule == other.rule
     }
 
     /// Compares the subjects if they are services, which have no entry of their own.

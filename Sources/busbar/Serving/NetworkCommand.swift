@@ -95,6 +95,8 @@ struct NetworkCommand: ParsableCommand {
             guard [.networks, .trustedCAs, .publicHosts].contains(where: entry.has) else {
                 throw ValidationError("Give --network, --authorities, --public-host or --no-public-hosts.")
             }
+            // An invalid entry is refused before anybody is asked about it.
+            _ = try SettingsReview(setting: NetworkCommand.setting(name), to: .object(entry.fields), at: clients)
             var reviewed: [NetworkEntry?] = []
             for former in present where !reviewed.contains(former) {
                 let parts: [NetworkEntry.Part] = NetworkEntry.Part.allCases.filter { named[$0.rawValue] != nil }

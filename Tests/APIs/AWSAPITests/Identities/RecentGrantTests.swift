@@ -245,7 +245,7 @@ import Testing
         let compared = """
             subject action resource resourceAccount policy origin keys assumedKeys sourceOrganization region resourceTags \
             resourceKeys resourceAliases contextAliases needsAllow isInRemoteCell hasUnknownAliases isForAnyEvent \
-            isForSomeEvent isFromPoller
+            isForSomeEvent isFromPoller rule
             """
         #expect(Mirror(reflecting: request).children.compactMap(\.label).joined(separator: " ") == compared)
         let client = RequestOrigin.Connection(address: "", isSecure: true, userAgent: "", referer: "", region: "")
