@@ -33,7 +33,7 @@ def leaves(command):
 def test_every_command_is_drawn_or_listed(workspace):
     tree = json.loads(workspace.busbar("--experimental-dump-help").succeeds().output)["command"]
     known = ["serve", *DRAWN, *COVERED_ELSEWHERE, *(command for commands in HARMLESS.values() for command in commands)]
-    assert sorted(leaves(tree)) == sorted(known), "give a new command an action, or list it in lib/access_commands.py"
+    assert sorted(leaves(tree)) == sorted(known), "give a new command an action, or list it in the library access_commands"
     assert [name for name in COVERED_ELSEWHERE.values() if not (Path(__file__).parents[1] / name).is_file()] == []
 
 
