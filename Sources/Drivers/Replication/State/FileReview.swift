@@ -176,7 +176,9 @@ struct FileReview {
     private mutating func keep(_ declaration: Declaration, _ path: IdentityKey) {
         let key: String = declaration.key
         guard path.isAccount else {
-            heldBack.insert(key)
+            // An overwrite also offers what only the files of other members have.
+            let isSuspended: Bool = state.suspension(of: key).files[input.member] != nil
+            if isSuspended || state.declaration(of: key).files[input.member] != nil { heldBack.insert(key) }
             return
         }
         guard state.entries[path.otherAccount] != nil, !state.entries.keys.contains(where: { $0.hasPrefix(key + "/") })

@@ -115,7 +115,9 @@ extension CellState {
         for own in suspensions(in: input.source, decidedBy: input.member, input.intent)
         where input.changes[own.key] != nil {
             var rest: Suspension = suspension(of: own.key)
-            rest.files = rest.files.filter { own.files[$0.key] == nil }
+            // A file that lacks the entry restores it for no other member.
+            let isLacking: Bool = input.changes[own.key] == .some(nil) && entries[own.key] != nil
+            rest.files = rest.files.filter { own.files[$0.key] == nil || isLacking && $0.key != input.member }
             next.entries[rest.edit.key] = rest.edit.value
         }
         var suspended: Set<String> = []

@@ -50,6 +50,15 @@ struct IdentityCell {
         /// The entries that its files have had at any reload.
         var declared: Set<String> = []
         var queue: [IdentityCommand] = []
+
+        /// Whether its configuration has had a user of the same name as that of an entry, and lacks it now.
+        func hasDroppedDeclaredUser(of key: String) -> Bool {
+            guard let user = IdentityEntry.lineage(of: key).dropLast().last, !IdentityEntry.isKey(user) else {
+                return false
+            }
+            let twin: String = "declared" + user.drop { $0 != "/" }
+            return declared.contains(twin) && file[twin] == nil
+        }
     }
 
     var state: CellState = CellState()

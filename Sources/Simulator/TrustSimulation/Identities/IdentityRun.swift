@@ -184,6 +184,7 @@ extension IdentityRun {
             {
                 violations.append("\(key) has changed, although nobody has agreed to remove its account")
             }
+            if source == .identities, after[key] == nil, member.hasDroppedDeclaredUser(of: key) { continue }
             let isOwn: Bool = IdentityEntry.lineage(of: key).contains {
                 member.declared.contains($0) && file[$0] == nil
             }
