@@ -6,11 +6,13 @@ import SansIO
 public struct StoreMark: Equatable, Sendable {
     /// The newest format of changes that this version of the program reads. A new ``ChangeKind`` or kind of rows comes with a
     /// higher one.
-    public static let newestFormat: UInt8 = 11
+    public static let newestFormat: UInt8 = 12
+    /// The format that all members must read before a pull queue is stored. It makes a store one of format 8.
+    public static let formatWithPulling: UInt8 = 12
     /// The format that all members must read before rows are stored that version 0.5.0 would misread or drop.
     public static let formatWithKeeping: UInt8 = 11
-    /// The format of version 0.5.0. Every member of a cell reads it, so changes up to it need no check.
-    public static let oldestMemberFormat: UInt8 = 10
+    /// The format of version 0.6.0. Every member of a cell reads it, so changes up to it need no check.
+    public static let oldestMemberFormat: UInt8 = 11
     /// From this format on, changes refer to earlier ones, back to the latest mark. So whoever repeats the log begins at a mark.
     public static let formatWithReferences: UInt8 = 5
 
@@ -48,7 +50,7 @@ public struct StoreMark: Equatable, Sendable {
 
     /// What is said of a member that does not read ``oldestMemberFormat``, in words that follow its name.
     public static let outdatedMember: String =
-        "runs a version before 0.5.0: upgrade the cell to 0.5.0 first, or stop all its members and upgrade them together"
+        "runs a version before 0.6.0: upgrade the cell to 0.6.0 first, or stop all its members and upgrade them together"
 
     /// Why a program cannot take part in a cell whose log uses a format; nil if it can.
     public static func obstacle(to format: UInt8, reading newest: UInt8 = StoreMark.newestFormat) -> String? {

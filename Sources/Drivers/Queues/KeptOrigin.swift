@@ -67,14 +67,6 @@ extension QueueKey {
     /// The queue of SQS whose expired messages this kept queue has; nil for any other queue.
     package var expiredFrom: QueueKey? { if case .queue(let name)? = keptOrigin { named(name) } else { nil } }
 
-    /// Whether version 0.5.0 would take this kept queue for one of SQS.
-    package var needsFormatWithKeeping: Bool {
-        switch keptOrigin {
-        case .queue?, .subscriber?: true
-        default: false
-        }
-    }
-
     /// The name for the letters of a deleted bus, once they no longer share its key binding.
     package func detached(number: UInt64) -> QueueKey { named("\(name):\(number)") }
 

@@ -58,11 +58,7 @@ extension Queue {
     }
 
     /// The write of a queue that no client creates: a kept one, or one that moves to this cell.
-    var creation: ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: key.configurationKey, value: configuration)
-        if key.needsFormatWithKeeping { change.minimumFormat = StoreMark.formatWithKeeping }
-        return change
-    }
+    var creation: ConfigurationChange { ConfigurationChange(key: key.configurationKey, value: configuration) }
 
     /// Reads a configuration entry; nil when ``configuration`` did not write it.
     init?(_ entry: ConfigurationEntry) {

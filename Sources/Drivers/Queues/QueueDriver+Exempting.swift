@@ -3,10 +3,10 @@ import EventModel
 import SansIO
 import StorePorts
 
-/// Letters of version 0.5.0 count for no quota, so that an upgrade refuses nobody.
+/// Letters of a store of format 6 or earlier count for no quota, so that an upgrade refuses nobody.
 ///
-/// The row of a kept queue has the bytes that are exempt. A row of 0.5.0 lacks them, and all its letters are exempt until the next one
-/// comes. The number falls whenever the queue becomes smaller than it.
+/// The row of a kept queue has the bytes that are exempt. A row of such a store lacks them, and all its letters are exempt until the next
+/// one comes. The number falls whenever the queue becomes smaller than it.
 extension QueueDriver {
     /// Counts the new size of a kept queue for its account, or for the share of its subscriber.
     func count(letters bytes: Int, in state: QueueState) {

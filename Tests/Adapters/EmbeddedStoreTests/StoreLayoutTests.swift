@@ -20,6 +20,8 @@ import Testing
             + "tables default due parked payload line visible age message content configuration archive",
         7: "journal 1, log 11, changes 1 [1, 2, 3, 4, 5], "
             + "tables default due parked payload line visible age message content configuration archive",
+        8: "journal 1, log 12, changes 1 [1, 2, 3, 4, 5], "
+            + "tables default due parked payload line visible age message content configuration archive",
     ]
 
     @Test func aFormatNumberNamesOneLayout() {

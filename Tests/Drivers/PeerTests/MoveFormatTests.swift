@@ -15,41 +15,30 @@ import Testing
 @Suite struct MoveFormatTests {
     private let scene = AccountMoveScene()
 
-    /// A paused rule needs format 7.
-    private func setPaused(_ isPaused: Bool) {
-        let rule = TaggedResource.rule("collect", scene.peers.bus(scene.a))
-        let tag = EventModel.Tag(key: RulePause.tag, value: "\(isPaused)")
-        scene.peers.cell(0).router.catalog.changeTags(of: rule, set: [tag], remove: []) { _ in }
-        scene.peers.run(.seconds(1))
-    }
-
     private func move() throws -> String {
         try scene.begin()
         scene.peers.run(.seconds(30))
         return try #require(scene.status?.text)
     }
 
+    private func refusal(ofFormat format: UInt8) -> String? {
+        var offer = scene.peers.cell(0).parts.moves.offer(for: scene.a)
+        offer.services["store-format"] = format
+        var refusal: String? = "no answer"
+        scene.peers.cell(1).parts.moves.refusal(of: offer, for: scene.a) { refusal = $0 }
+        scene.peers.run(.seconds(1))
+        return refusal
+    }
+
     @Test func onlyAnAccountWithLaterRowsWaitsForTheUpgradeOfAllMembers() throws {
         scene.peers.machines[1].store.faults.commonFormat = StoreMark.oldestMemberFormat
-        setPaused(true)
-        var findings: MoveFindings?
-        scene.peers.cell(0).parts.moves.check(scene.a, to: "c1") { findings = $0 }
-        scene.peers.run(.seconds(2))
-        #expect(findings?.obstacles.joined().contains("Upgrade all its members first") == true)
-        #expect(try move().contains("Upgrade all its members first") && scene.hosts == [0])
-        setPaused(false)
+        #expect(refusal(ofFormat: StoreMark.formatWithPulling)?.contains("Upgrade all its members first") == true)
         #expect(try move().contains("has moved") && scene.hosts == [1])
     }
 
-    @Test func aCellTakesOnlyTheFormatsThatItReads() throws {
-        var offer = scene.peers.cell(0).parts.moves.offer(for: scene.a)
-        offer.services["store-format"] = StoreMark.newestFormat + 1
-        var refusal: String?
-        scene.peers.cell(1).parts.moves.refusal(of: offer, for: scene.a) { refusal = $0 }
-        scene.peers.run(.seconds(1))
-        #expect(refusal?.contains("Upgrade all its members first") == true)
-        setPaused(true)
-        #expect(try move().contains("has moved") && scene.hosts == [1])
+    @Test func aCellTakesOnlyTheFormatsThatItReads() {
+        #expect(refusal(ofFormat: StoreMark.newestFormat) == nil)
+        #expect(refusal(ofFormat: StoreMark.newestFormat + 1)?.contains("Upgrade all its members first") == true)
     }
 
     @Test func theFeaturesThatTheLastReleaseNamesAreAccepted() {

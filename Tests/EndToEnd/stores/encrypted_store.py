@@ -54,7 +54,7 @@ def compare():
     noted = kept_store.noted(NAME)
     clock.set_to(noted["time"] + 600)
     node = store_script.open_node(NAME, **SETTINGS)
-    equal(pathlib.Path(node.directory, "data/format").read_text().split()[-1], "6")
+    equal(pathlib.Path(node.directory, "data/format").read_text().split()[-1], "7")
     kms, sqs, events = (node.client(name, A) for name in ("kms", "sqs", "events"))
     urls = queue_urls(sqs)
     for name in ("bound", "unbound"):

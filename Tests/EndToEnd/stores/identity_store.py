@@ -72,15 +72,15 @@ def compare():
     noted = kept_store.noted(NAME)
     clock.set_to(noted["time"] + 600)
 
-    part("a new store has format 6")
+    part("a new store has format 7")
     node = store_script.make_node().start()
-    equal(format_of(node), "6")
+    equal(format_of(node), "7")
     node.stop()
     shutil.rmtree(node.directory)
 
     part("the kept store gets it too")
     node = store_script.open_node(NAME, **SETTINGS)
-    equal(format_of(node), "6")
+    equal(format_of(node), "7")
     for key in noted["keys"]:
         put(boto3.Session(*key, REGION).client("events", endpoint_url=endpoint(node)), entry(1))
     equal(deliver(node, noted["secret"]), "duplicate")

@@ -52,7 +52,7 @@ def test_the_last_release_leads_with_what_an_upgraded_member_has_stored(broker):
     upgrade(second)
     upgrade(last)
     expect_traffic(Tenant(cell.await_whole(), broker))
-    until("the standbys have format 7", lambda: sorted(map(store_format, cell.members))[1:] == [7, 7])
+    until("the standbys have format 8", lambda: sorted(map(store_format, cell.members))[1:] == [8, 8])
 
 
 def test_an_account_with_all_settings_moves_to_the_last_release_and_back(broker):

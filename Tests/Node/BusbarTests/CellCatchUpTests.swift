@@ -61,7 +61,7 @@ struct CellCatchUpTests {
         status.members[2].isOutdated = true
         let checks = CellChecks(status: status, cell: "west")
         let finding = try #require(checks.outdatedFinding(of: "west-3"))
-        #expect(finding.problem.hasPrefix("it runs a version before 0.5.0: upgrade"))
+        #expect(finding.problem.hasPrefix("it runs a version before 0.6.0: upgrade"))
         #expect(checks.findings.filter { $0.subject == "west-3" } == [finding])
         #expect(checks.outdatedFinding(of: "west-2") == nil)
     }

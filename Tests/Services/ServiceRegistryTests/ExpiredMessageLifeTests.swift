@@ -31,8 +31,6 @@ import Testing
             node = try node.restarted()
             for _ in 0..<3 { try cluster.advance(by: .seconds(30)) }
             try cluster.advance { try client.keptLetters().count == 2 }
-            let formats = node.router.durableServices.all.map { $0.minimumFormat(of: client.account) }
-            #expect(formats.contains(StoreMark.formatWithKeeping))
 
             let west = try TestNode("west", hosting: [], in: cluster)
             let status = try node.move(client.account, to: west)

@@ -79,14 +79,14 @@ import Testing
             $0.configuration["RetryPolicy"] = .object(["MaxRetryAttempts": 185, "MaxEventAgeInSeconds": 86_400])
         }
         scene.wait(1)
-        // The store refuses the lazy writes of the position.
-        scene.node.store.faults.commonFormat = 0
+        // The store never finishes the lazy writes of the position.
+        scene.node.store.faults.stalledConfiguration = PositionRows.prefix
         try scene.publish(300, groups: 3, padding: 4_000)
         scene.wait(30)
         #expect(try scene.parked() == 300 && scene.subscribers.pumps[arn]?.saved.position.next == 1)
         scene.node.store.synchronise()
-        scene.node.store.faults.commonFormat = .max
         scene.node.restart()
+        scene.node.store.faults.stalledConfiguration = nil
         _ = scene.queue()
         scene.wait(1_000)
         let numbers = scene.numbers()

@@ -58,14 +58,6 @@ final class CatalogData: DurableService {
     /// Every release that moves accounts reads these pieces.
     func addRequirements(of account: AccountID, to offer: inout MoveOffer) {}
 
-    func minimumFormat(of account: AccountID) -> UInt8 {
-        let state: CatalogState = context.catalog.state
-        let isNewer: Bool = state.index.revisions(of: account).contains {
-            state.revision($0)?.needsFormat7 == true
-        }
-        return isNewer || state.pausedRules.accounts.contains(account) ? StoreMark.formatWithKeeping : 0
-    }
-
     private enum Entity {
         case revision(UInt64)
         case bus(BusAddress)

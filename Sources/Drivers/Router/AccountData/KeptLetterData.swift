@@ -25,13 +25,6 @@ final class KeptLetterData: DurableService {
         ["kept letters": context.queues.keptQueues(of: account).reduce(0) { $0 + Int(clamping: $1.size.count) }]
     }
 
-    func minimumFormat(of account: AccountID) -> UInt8 {
-        let hasExpired: Bool = context.queues.keptQueues(of: account).contains {
-            $0.key.needsFormatWithKeeping && $0.size.count > 0
-        }
-        return hasExpired ? StoreMark.formatWithKeeping : 0
-    }
-
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         { [letters] in letters.isAtRest(account) ? .idle : .writing }
     }

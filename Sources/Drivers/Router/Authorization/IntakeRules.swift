@@ -73,7 +73,7 @@ package struct IntakeRules {
         return path.sender.subject.account != owner || path.sender.role?.boundUse != nil
     }
 
-    /// Replaces `unknownBus` with the verdict of a bus without a policy. A strict cell, or one of version 0.5.0, leaves that to the
+    /// Replaces `unknownBus` with the verdict of a bus without a policy. A strict cell leaves that to the
     /// sender's cell. A bound role belongs to the account of the bus, so only that cell can decide about it.
     package func concealingMissingBus(in result: Result<PeerVerdict, ForwardFailure>, on entry: ForwardEntry)
         -> Result<PeerVerdict, ForwardFailure>

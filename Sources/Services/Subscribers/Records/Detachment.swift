@@ -2,14 +2,12 @@ import BusFeeds
 import EventModel
 import RetainedModel
 import ServiceKit
-import StorePorts
 
 /// A subscriber that does not exist, although the owner of its bus may know it: it was deleted, or its creation has not ended.
 package struct Detachment: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("subscriber-detachment")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "deleted subscribers"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
     package static let replacesResource: Bool = true
 
     let link: FeedLink

@@ -36,7 +36,7 @@ final class PositionRows: DurableService {
     /// A position lets the owner delete events, so a full disk takes it.
     static func change(key: String, to progress: Progress?) -> ConfigurationChange {
         var change: ConfigurationChange = ConfigurationChange(key: key, value: progress?.bytes)
-        (change.minimumFormat, change.usesReserve) = (StoreMark.formatWithKeeping, true)
+        change.usesReserve = true
         return change
     }
 

@@ -7,14 +7,12 @@ import Router
 import RuleCatalog
 import SansIO
 import ServiceKit
-import StorePorts
 
 /// A subscriber of a retained bus, in its own account. Times are those of the wall clock.
 package struct SubscriberRecord: TaggedRecord, Equatable {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("subscriber")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "subscribers"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
     package static let maximumTags: Int = 200
     package static let maximumPerRegion: Int = 50_000
 
