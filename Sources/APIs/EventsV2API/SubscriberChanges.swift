@@ -85,6 +85,7 @@ struct SubscriberChanges {
         )
         fields.request.apply(to: &record)
         (record.isOrdered, record.start, record.end) = (fields.isOrdered, fields.start, fields.end)
+        record.startSequence = fields.startSequence
         record.tags = fields.tags.tags
         let token: ClientToken? = ClientToken(of: call, digest: scope.digest)
         record.clientToken = token?.text

@@ -67,6 +67,7 @@ struct SubscriberReads {
         guard record.start != .latest else { return output }
         var point: JSONObject = ["PointType": record.start == .horizon ? "HORIZON" : "TIMESTAMP"]
         if case .time(let time) = record.start { point["StartingPoint"] = time.jsonSeconds }
+        point["StartingSequence"] = record.startSequence.map { .integer($0) }
         point["EndPoint"] = record.end?.jsonSeconds
         output["PointInTimeConfiguration"] = .object(point)
         return output

@@ -99,6 +99,8 @@ struct NewSubscriber {
     let bus: RetainedBusARN
     let isOrdered: Bool
     let start: StartingPoint
+    /// Busbar's own member. It moves the start of `HORIZON`.
+    let startSequence: UInt64?
     let end: Timestamp?
     let tags: TagList
     let request: SubscriberRequest
@@ -108,7 +110,9 @@ struct NewSubscriber {
         isOrdered = input.string("Type", oneOf: ["FIFO", "UNORDERED"]) == "FIFO"
         let isInPast: Bool = input.string("StartingPosition", oneOf: ["LATEST", "POINT_IN_TIME"]) == "POINT_IN_TIME"
         var (type, time, end): (String?, Timestamp?, Timestamp?) = (nil, nil, nil)
+        var sequence: Int?
         input.object("PointInTimeConfiguration") { input in
+            sequence = input.integer("StartingSequence", range: 1...Int.max)
             type = input.string("PointType", required: true, oneOf: ["HORIZON", "TIMESTAMP"])
             time = input.time("StartingPoint")
             end = input.time("EndPoint")
@@ -125,6 +129,10 @@ struct NewSubscriber {
         guard (type == "TIMESTAMP") == (time != nil) else {
             throw .validation("StartingPoint is required for the PointType TIMESTAMP, and only for that")
         }
+        guard sequence == nil || type == "HORIZON" else {
+            throw .validation("StartingSequence needs the PointType HORIZON")
+        }
+        startSequence = sequence.map { UInt64($0) }
         if let time, let end, end <= time { throw .validation("EndPoint must be after StartingPoint") }
         start = time.map(StartingPoint.time) ?? (isInPast ? .horizon : .latest)
         self.end = end

@@ -19,13 +19,18 @@ struct SubscriberViews {
 
     var all: [DeclaredOperation] {
         let subscriber: Resolver<SubscriberARN> = scope.subscriberResolver
-        let audit: AuditRule = .change("subscriber to time")
+        let audit: AuditRule = .change("subscriber to time sequence")
         return [
             service.operation("GetSubscriberStatus", on: subscriber, fields: ["subscriber"])
                 .requiring("events:DescribeSubscriber", on: RetainedScope.subscriberType) { $0.resource }
                 .checking(.queue("GetQueueAttributes")).run(describe),
-            service.operation("RewindSubscriber", audit, on: subscriber, fields: ["subscriber", "to", "time"])
-                .authorizedAsUpdate(in: scope).run(rewind),
+            service.operation(
+                "RewindSubscriber",
+                audit,
+                on: subscriber,
+                fields: ["subscriber", "to", "time", "sequence"]
+            )
+            .authorizedAsUpdate(in: scope).run(rewind),
             SubscriberExplanations(service: service).operation, SubscriptionExplanations(service: service).operation,
         ]
     }
@@ -34,14 +39,19 @@ struct SubscriberViews {
         var input: ConstraintChecker = ConstraintChecker(request.call.input)
         let end: String? = input.string("to", oneOf: ["start", "latest"])
         let time: Timestamp? = input.time("time")
+        let sequence: Int? = input.integer("sequence", range: 1...Int.max)
         try input.finish()
-        guard (end == nil) != (time == nil) else { throw .validation("Give either the field to or the field time.") }
+        guard [end != nil, time != nil, sequence != nil].count(where: { $0 }) == 1 else {
+            throw .validation("Give one of the fields to, time and sequence.")
+        }
         let subscriber: SubscriberARN = request.address
         let point: StartingPoint = time.map(StartingPoint.time) ?? (end == "start" ? .horizon : .latest)
-        scope.subscribers.rewind(subscriber, to: point) { result in
+        let finish: SubscriberCatalog.Completion<SubscriberRecord> = { result in
             let output: JSONObject? = ["subscriber": .string(subscriber.description)]
             respond(result.map { _ in output }.mapError { AWSError($0, of: subscriber.name) })
         }
+        guard let sequence else { return scope.subscribers.rewind(subscriber, to: point, completion: finish) }
+        scope.subscribers.rewind(subscriber, toSequence: UInt64(sequence), completion: finish)
     }
 
     private func describe(_ request: Call, respond: @escaping Respond) throws(AWSError) {
@@ -51,7 +61,10 @@ struct SubscriberViews {
         scope.subscribers.status(of: record.arn) { result in
             switch result {
             case .failure(let error): respond(.failure(AWSError(error, of: record.arn.name)))
-            case .success(let status):
+            case .success(var status):
+                if let queue = status.queue, !access.allows("sqs:GetQueueAttributes", on: access.resource(queue.arn)) {
+                    status.queue = nil
+                }
                 let health: TargetStatus? = monitor.status(ofSubscriber: record.arn).map(access.limiting)
                 access.viewer.render {
                     Self.json(status, of: record, health: health, for: access.viewer)
@@ -82,16 +95,27 @@ struct SubscriberViews {
             "isReplaying": .bool(status.isReplaying), "retrying": .integer(status.retrying), "gaps": .array(gaps),
         ]
         output["wait"] = wait
+        output["queue"] = status.queue.map(json)
         output["health"] = health.map { .object($0.json(for: viewer)) }
         guard status.wait != .revoked else { return output }
         output["lastMatch"] = status.feed?.lastMatch.map { .integer($0.milliseconds) }
         output["brokenFields"] = status.feed?.brokenFields.json
         if status.isLagCurrent {
+            output["headSequence"] = status.head.map { .integer($0) }
             output["lagEvents"] = status.lagEvents.map { .integer($0) }
             output["lagMilliseconds"] = status.lag.map { .integer(Int64($0 / .milliseconds(1))) }
         }
         if status.lagEvents != 0 { output["expiry"] = status.feed?.expiry.map { .integer($0.milliseconds) } }
         return output
+    }
+
+    private static func json(_ queue: SubscriberQueue) -> JSONValue {
+        var output: JSONObject = [
+            "isPull": .bool(queue.isPull), "messages": .integer(queue.messages),
+            "idleMilliseconds": .integer(queue.idle.milliseconds), "isUnattended": .bool(queue.isUnattended),
+        ]
+        output["oldestMilliseconds"] = queue.oldest.map { .integer($0.milliseconds) }
+        return .object(output)
     }
 
     private static func state(_ wait: SubscriberStatus.Wait?, of subscriber: SubscriberARN, for viewer: PayloadViewer)

@@ -1,6 +1,7 @@
 import AWSWire
 import EventModel
 import Queues
+import SansIO
 
 /// The entries of a batch operation with their results (spec: control §13.6).
 struct QueueBatch {
@@ -15,19 +16,20 @@ struct QueueBatch {
     private var outcomes: [Result<JSONObject, AWSError>?]
 
     /// Reads and checks the `Entries` of a request; `shape` is the name of an entry in error texts.
-    init(_ input: QueueInput, shape: String) throws(AWSError) {
+    init(_ input: QueueInput, shape: String, limit: Int = 10) throws(AWSError) {
         let objects = try input.objects("Entries") ?? []
         guard !objects.isEmpty else {
             throw AWSError(.emptyBatch, "There should be at least one \(shape) in the request.")
         }
-        guard objects.count <= 10 else {
+        guard objects.count <= limit else {
             throw AWSError(
                 .tooManyEntriesInBatch,
-                "Maximum number of entries per request are 10. You have sent \(objects.count)."
+                "Maximum number of entries per request are \(limit). You have sent \(objects.count)."
             )
         }
         var entries: [Entry] = []
         entries.reserveCapacity(objects.count)
+        var ids: Set<TextKey> = []
         for (index, object) in objects.enumerated() {
             let input = QueueInput(object)
             guard let id = try input.string("Id") else { throw QueueInput.missing("\(shape).\(index + 1).Id") }
@@ -38,7 +40,10 @@ struct QueueBatch {
                         + "It can be at most 80 letters long."
                 )
             }
-            guard !entries.contains(where: { $0.id == id }) else {
+            // For ten entries, a search is quicker than a set.
+            let isRepeated: Bool =
+                objects.count <= 10 ? entries.contains { $0.id == id } : !ids.insert(TextKey(id)).inserted
+            guard !isRepeated else {
                 throw AWSError(.batchEntryIDsNotDistinct, "Id \(id) repeated.")
             }
             entries.append(Entry(id: id, input: input))
@@ -115,4 +120,9 @@ struct QueueBatch {
         if !failed.isEmpty { output["Failed"] = .array(failed) }
         return output
     }
+}
+
+extension Queue {
+    /// The most messages of one receive, deletion or change of visibility.
+    var maximumBatch: Int { attributes.isPull ? PullQueue.maximumBatch : 10 }
 }

@@ -42,6 +42,7 @@ extension QueueService {
         case .busy: return AWSError(.queueThrottled, "Request is throttled.")
         case .draining:
             return AWSError(.queueThrottled, "Request is throttled: the node is draining and takes no new messages.")
+        case .pull(let text): return AWSError(.invalidParameterValue, text)
         case .key(let fault): return self.error(fault)
         case .store(let error): return self.error(error)
         }
@@ -53,6 +54,8 @@ extension QueueService {
         case .full: return AWSError(.queueThrottled, "Request is throttled: the store is full.")
         case .conflict:
             return AWSError(.queueThrottled, "Request is throttled: another change of the queue came first.")
+        case .failed where failure.message == StoreError.upgradeRequired:
+            return AWSError(.invalidParameterValue, "The cell cannot have pull queues yet. \(failure.reason)")
         case .failed, .tooLarge, .corrupt, .closed:
             return AWSError(.internalFailure, "The request failed because of an internal error.")
         }

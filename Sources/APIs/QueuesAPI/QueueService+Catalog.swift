@@ -55,6 +55,7 @@ extension QueueService {
         }
         try tags.check()
         try checkLengths(of: tags.tags)
+        _ = try PullTag.asksForPull(tags.tags)
     }
 
     private func createQueue(_ request: Request<QueueKey, NewQueue>, _ reply: @escaping Respond) throws(AWSError) {
@@ -71,6 +72,7 @@ extension QueueService {
         )
         try authorizeRedrive(changes, of: key, request.access)
         try Self.checkLengths(of: tags)
+        let kind: [QueueAttribute] = try PullTag.asksForPull(tags) ? [.pull] : []
         // Both the value that a client has set and the one that it reads back name the existing queue.
         var compared: QueueAttributeRules.Given =
             present != nil && isUnencrypted ? given.filter { $0 != (Self.managedEncryption, "false") } : given
@@ -83,7 +85,7 @@ extension QueueService {
             // Empty values go along, because all are compared with those of an existing queue.
             driver.create(
                 key,
-                attributes: compared.map { QueueAttribute($0.key, $0.value) },
+                attributes: compared.map { QueueAttribute($0.key, $0.value) } + kind,
                 tags: tags
             ) { [self] result in
                 if case .success = result, present == nil { tellDoubts(changes, of: key) }
@@ -161,6 +163,7 @@ extension QueueService {
         guard target.account == key.account, target.region == key.region else {
             throw QueueInput.invalid(text, "RedrivePolicy", elsewhere)
         }
+        guard !queue.attributes.isPull else { throw QueueInput.invalid(text, "RedrivePolicy", target.pullRefusal) }
         guard queue.attributes.isFIFO == QueueFIFORules.isName(key.name) else {
             let reason = "Dead letter queue must be same type of queue as the source."
             throw QueueInput.invalid(text, "RedrivePolicy", reason)

@@ -5,7 +5,7 @@ extension QueueService {
         var query = QueryProtocol(
             namespace: "http://queue.amazonaws.com/doc/2012-11-05/",
             pathMember: "QueueUrl",
-            maximumFields: 2_000
+            maximumFields: 4_000
         )
         query.offersJSON = true
         query.hasErrorDetail = true

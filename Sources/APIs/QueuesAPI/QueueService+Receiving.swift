@@ -25,7 +25,10 @@ extension QueueService {
     private func receiveMessage(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let (call, queue) = (request.call, try request.queue)
         let input = QueueInput(call.input)
-        let limit = try input.integer("MaxNumberOfMessages", 1...10, "Must be between 1 and 10, if provided.")
+        let most: Int = queue.maximumBatch
+        let rule: String =
+            most == 10 ? "Must be between 1 and 10, if provided." : "Must be between 1 and \(most), if provided."
+        let limit: Int? = try input.integer("MaxNumberOfMessages", 1...most, rule)
         let wait = try input.integer("WaitTimeSeconds", 0...20, "Must be >= 0 and <= 20, if provided.")
         let hidden = try input.integer("VisibilityTimeout", 0...43_200, "Must be >= 0 and <= 43200, if provided.")
         let view = try QueueMessageView(input)
@@ -139,6 +142,7 @@ struct QueueMessageView: Sendable {
         case "MessageGroupId": return message.content.groupID
         case "MessageDeduplicationId": return message.content.deduplicationID
         case "SequenceNumber":
+            if let origin = message.content.origin { return QueueService.digits(of: origin.sequence, count: 20) }
             return message.content.deduplicationID.map { _ in QueueService.sequenceText(message.key) }
         default: return nil
         }

@@ -25,7 +25,7 @@ extension QueueService {
 
     private func sendMessage(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let (call, queue) = (request.call, try request.queue)
-        let rules = messageRules(of: queue)
+        let rules: QueueMessageRules = try messageRules(of: queue)
         let message = try rules.message(QueueInput(call.input), sender: call.caller.userID)
         guard QueueMessageRules.size(of: message) <= rules.maximumBytes else { throw rules.tooLong(inBatch: false) }
         if let excess = driver.refusals(of: [message], to: queue.key)[0] {
@@ -42,7 +42,7 @@ extension QueueService {
 
     private func sendMessageBatch(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let (call, queue) = (request.call, try request.queue)
-        let rules = messageRules(of: queue)
+        let rules: QueueMessageRules = try messageRules(of: queue)
         var batch = try QueueBatch(QueueInput(call.input), shape: "SendMessageBatchRequestEntry")
         var messages: [(index: Int, message: OutgoingMessage)] = []
         var total = 0
@@ -106,8 +106,9 @@ extension QueueService {
         messages = admitted
     }
 
-    private func messageRules(of queue: Queue) -> QueueMessageRules {
-        QueueMessageRules(
+    private func messageRules(of queue: Queue) throws(AWSError) -> QueueMessageRules {
+        guard !queue.attributes.isPull else { throw Self.error(.pull(queue.key.pullRefusal), queue: queue.key.name) }
+        return QueueMessageRules(
             maximumBytes: min(queue.attributes.maximumMessageBytes, quotas.queueMessageBytes),
             groups: QueueGroupRules(attributes: queue.attributes, digest: digest)
         )
@@ -116,8 +117,12 @@ extension QueueService {
     /// The sequence number of a message as clients see it: a number of 128 bits with all its digits, so that texts are in the order of
     /// the numbers. Its last 64 bits tell apart the messages that one event gives to a queue through several targets.
     static func sequenceText(_ key: MessageKey) -> String {
-        let digits = String(UInt128(key.major) << 64 | UInt128(key.minor))
-        return String(repeating: "0", count: 39 - digits.utf8.count) + digits
+        digits(of: UInt128(key.major) << 64 | UInt128(key.minor), count: 39)
+    }
+
+    static func digits(of number: some BinaryInteger, count: Int) -> String {
+        let digits = String(number)
+        return String(repeating: "0", count: count - digits.utf8.count) + digits
     }
 
     /// The answer for one message. It has digests of attributes only when the message has attributes.

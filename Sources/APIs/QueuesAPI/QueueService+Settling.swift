@@ -6,7 +6,7 @@ import StorePorts
 
 extension QueueService {
     var settleOperations: [DeclaredOperation] {
-        let bound: String = "ten receipt handles in a call"
+        let bound: String = "ten receipt handles in a call, or 1,000 for a pull queue"
         return [
             AWSOperation("DeleteMessage", on: byURL, audit: .data).existing().limited(by: bound).run(deleteMessage),
             QueueBatch.operation(of: "DeleteMessage", on: byURL).existing().limited(by: bound).run(
@@ -32,7 +32,8 @@ extension QueueService {
 
     private func deleteMessageBatch(_ request: QueueRequest<Void>, _ reply: @escaping Respond) throws(AWSError) {
         let queue = try request.queue
-        var batch = try QueueBatch(QueueInput(request.call.input), shape: "DeleteMessageBatchRequestEntry")
+        let input = QueueInput(request.call.input)
+        var batch = try QueueBatch(input, shape: "DeleteMessageBatchRequestEntry", limit: queue.maximumBatch)
         var handles: [(index: Int, handle: QueueReceiptHandle)] = []
         handles.reserveCapacity(batch.entries.count)
         for (index, entry) in batch.entries.enumerated() {
@@ -93,8 +94,9 @@ extension QueueService {
         throws(AWSError)
     {
         let queue = try request.queue
+        let input = QueueInput(request.call.input)
         let gathering = QueueBatchGathering(
-            try QueueBatch(QueueInput(request.call.input), shape: "ChangeMessageVisibilityBatchRequestEntry")
+            try QueueBatch(input, shape: "ChangeMessageVisibilityBatchRequestEntry", limit: queue.maximumBatch)
         )
         var changes: [(index: Int, change: VisibilityChange)] = []
         for (index, entry) in gathering.batch.entries.enumerated() {

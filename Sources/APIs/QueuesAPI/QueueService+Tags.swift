@@ -26,7 +26,8 @@ extension QueueService {
             AWSOperation("ListQueueTags", on: byURL, audit: .read, output: [.tags("Tags")]).existing()
                 .returning { request throws(AWSError) in
                     let queue = try request.queue
-                    return queue.tags.isEmpty ? [:] : ["Tags": Self.tagDialect(of: queue.key.name).json(queue.tags)]
+                    let tags: [Tag] = PullTag.shownTags(of: queue)
+                    return tags.isEmpty ? [:] : ["Tags": Self.tagDialect(of: queue.key.name).json(tags)]
                 },
         ]
     }
@@ -34,11 +35,13 @@ extension QueueService {
     private func tagQueue(_ request: QueueRequest<TagEdit>, _ reply: @escaping Respond) throws(AWSError) {
         let key = try request.queue.key
         try Self.checkLengths(of: request.fields.added)
+        try PullTag.check(adding: request.fields.added, to: request.queue)
         driver.tag(key, request.fields.added) { Self.answer($0, queue: key.name, reply) { .success(nil) } }
     }
 
     private func untagQueue(_ request: QueueRequest<TagEdit>, _ reply: @escaping Respond) throws(AWSError) {
         let key = try request.queue.key
+        try PullTag.check(removing: request.fields.removed, from: request.queue)
         driver.untag(key, request.fields.removed) { Self.answer($0, queue: key.name, reply) { .success(nil) } }
     }
 

@@ -146,6 +146,17 @@ extension EmbeddedStore {
         )
     }
 
+    /// Finds the groups that have messages.
+    public func occupiedGroups(queue: UInt64, among groups: [UInt64], completion: @escaping StoreCompletion<[UInt64]>) {
+        submit(
+            .whenWritten,
+            at: .queue(queue),
+            bytes: groups.count * Self.rowBytes,
+            { engine throws(StoreError) in try engine.occupiedGroups(of: queue, among: groups) },
+            completion: completion
+        )
+    }
+
     /// Reads which messages a queue remembers.
     public func remembered(
         queue: UInt64,

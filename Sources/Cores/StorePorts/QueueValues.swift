@@ -274,6 +274,14 @@ public struct QueueCounts: Sendable, Equatable {
 }
 
 extension QueueReceipt {
+    /// A receive of more than ten messages ends with the one that reaches this size.
+    package static let largeBytes: Int = 2 << 20
+    /// The most that any receive returns, with a margin for what a message has besides its body.
+    package static let maximumBytes: Int = 11 << 20
+
+    /// Whether a receive ends because of the bytes of its messages.
+    package func isLarge(with bytes: Int) -> Bool { bytes >= Self.largeBytes && messages.count >= 10 }
+
     /// Restores the order of keys if a second pass of a receive has added messages to the `count` of the first. It is not for
     /// messages with groups, which stay in the order of their turns.
     package mutating func sortMessages(after count: Int) {

@@ -131,7 +131,7 @@ public protocol StorePort: AnyObject {
     ///   - limit: how many to receive at most.
     ///   - hiddenUntil: when they become visible again unless deleted.
     ///   - redrive: where messages go that were received too often, or nil.
-    ///   - reservation: the memory for `limit` messages. Only their number ends the read.
+    ///   - reservation: the memory for `limit` messages, or for ``QueueReceipt/maximumBytes``.
     ///   - completion: receives the messages.
     func receive(
         queue: UInt64,
@@ -287,6 +287,9 @@ public protocol StorePort: AnyObject {
 
     /// Figures for metrics, cheap to read.
     var statistics: StoreStatistics { get }
+
+    /// Completes with those of some ordered groups that have messages in a queue, whatever their state.
+    func occupiedGroups(queue: UInt64, among groups: [UInt64], completion: @escaping StoreCompletion<[UInt64]>)
 }
 
 /// What keeps the order of its operations in a store.

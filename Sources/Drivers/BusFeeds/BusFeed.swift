@@ -1,4 +1,5 @@
 import RetainedModel
+import SansIO
 
 /// What subscribers ask of the owner of a retained bus.
 ///
@@ -15,12 +16,21 @@ package protocol BusFeed: AnyObject {
 
     /// Ends the read of a subscriber without calling its completion.
     func cancelRead(on link: FeedLink)
+
+    /// Whether a subscriber may still hand out the events of a page that it has read ahead. If not, it reads them again.
+    func mayStillUse(_ page: FeedPage, readAt: Timestamp, on link: FeedLink) -> Bool
 }
 
 /// The feed of the buses of this cell.
 package protocol OwnerFeed: BusFeed {
     /// Whether a subscriber may still have a page that a read has returned in an earlier turn.
     func mayHandOver(_ page: FeedPage, on link: FeedLink) -> Bool
+}
+
+extension OwnerFeed {
+    package func mayStillUse(_ page: FeedPage, readAt: Timestamp, on link: FeedLink) -> Bool {
+        mayHandOver(page, on: link)
+    }
 }
 
 package typealias FeedCompletion<Value> = (Result<Value, FeedRefusal>) -> Void

@@ -30,6 +30,17 @@ package final class GuardedFeed: BusFeed {
 
     package func cancelRead(on link: FeedLink) { feed.cancelRead(on: link) }
 
+    package func mayStillUse(_ page: FeedPage, readAt: Timestamp, on link: FeedLink) -> Bool {
+        guard feed.mayStillUse(page, readAt: readAt, on: link) else { return false }
+        guard context.decider.isGuarded(link.subscriber.account) else { return true }
+        do throws(FeedRefusal) {
+            return try Self.admitted(page, on: link, in: context).events.count == page.events.count
+        } catch {
+            // The next read tells the subscriber why.
+            return false
+        }
+    }
+
     /// A status without what it says of events that the guardrails keep out.
     private static func admitted(_ status: FeedStatus, on link: FeedLink, in context: RouterContext) -> FeedStatus {
         let hop: FeedHop = FeedHop(link, in: context)

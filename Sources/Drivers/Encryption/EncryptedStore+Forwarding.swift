@@ -118,6 +118,11 @@ extension EncryptedStore: StorePort {
         base.counts(queue: queue, now: now, completion: completion)
     }
 
+    package func occupiedGroups(queue: UInt64, among groups: [UInt64], completion: @escaping StoreCompletion<[UInt64]>)
+    {
+        base.occupiedGroups(queue: queue, among: groups, completion: completion)
+    }
+
     package func archiveDays(_ archive: UInt64, completion: @escaping StoreCompletion<[ArchiveDay]>) {
         base.archiveDays(archive, completion: completion)
     }

@@ -56,12 +56,9 @@ package struct OpenQueue {
         return limit < QueueAttributes.highestMessageBytes ? limit : .max
     }
 
-    /// Applies the rules of SendMessage. Invalid characters are escaped in a body of JSON, and replaced in attributes.
-    ///
-    /// It adds the message to the others, or returns why it is unfit. The message is changed in place, because it is costly to copy.
-    package func admit(_ delivery: inout QueueDelivery, as kind: MessageKind, to admitted: inout AdmittedMessages)
-        -> UnfitMessage?
-    {
+    /// Applies the rules of SendMessage, and returns why a message is unfit. Invalid characters are escaped in a body of JSON, and
+    /// replaced in attributes. The message is changed in place, because it is costly to copy.
+    @inline(__always) package func check(_ delivery: inout QueueDelivery) -> UnfitMessage? {
         guard let body = MessageCharacters.body(for: delivery.payload) else { return .invalidCharacters }
         delivery.payload = body
         if delivery.attributes.contains(where: { !MessageCharacters.areValid(in: $0.value) }) {
@@ -72,7 +69,14 @@ package struct OpenQueue {
         if let header = delivery.traceHeader, !MessageCharacters.areValid(in: header) {
             delivery.traceHeader = MessageCharacters.replacingInvalid(in: header)
         }
-        guard delivery.byteCount <= maximumBytes else { return .tooLarge(limit: maximumBytes) }
+        return delivery.byteCount <= maximumBytes ? nil : .tooLarge(limit: maximumBytes)
+    }
+
+    /// Adds a message to the others, unless ``check(_:)`` finds it unfit.
+    package func admit(_ delivery: inout QueueDelivery, as kind: MessageKind, to admitted: inout AdmittedMessages)
+        -> UnfitMessage?
+    {
+        if let unfit = check(&delivery) { return unfit }
         switch kind {
         case .event where delivery.options != nil: deduplicate(ofSubscriber: &delivery)
         case .event where queue.attributes.deduplicatesByContent: deduplicateByContent(&delivery)

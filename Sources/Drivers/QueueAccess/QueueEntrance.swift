@@ -19,6 +19,8 @@ package enum QueueRefusal<Denial: Sendable>: Error {
     case missing
     case denied(Denial)
     case key(KeyFault)
+    /// It is the pull queue of another; the reason as a sentence.
+    case pull(String)
 }
 
 /// The one way into a queue of this cell for every ``QueueWriter``. A dry run opens the queue, and does not write.
@@ -34,11 +36,15 @@ package struct QueueEntrance {
     /// Resolves a queue, and checks its policy and then its key, so that a denied writer learns nothing about the key.
     package func open<Writer: QueueWriter>(
         _ key: QueueKey?,
-        for writer: Writer
+        for writer: Writer,
+        asSubscriber subscriber: String? = nil
     ) -> Result<OpenQueue, QueueRefusal<Writer.Denial>> {
         guard let queue = key.flatMap(queues.queue) else { return .failure(.missing) }
         let resource: PolicyResource = Resolved<QueueKey>(queue).resource
         if let denial = writer.denial(on: resource) { return .failure(.denied(denial)) }
+        if queue.attributes.isPull, subscriber == nil || queues.subscriber(of: queue.key) != subscriber {
+            return .failure(.pull(queue.key.pullRefusal))
+        }
         if let fault = keys.fault(of: queue.key, .send, by: writer.keyUser(for: resource)) {
             return .failure(.key(fault))
         }

@@ -122,7 +122,7 @@ package final class MessageExpiry {
     private func note(_ outcome: Outcome, of state: QueueState) {
         if case .deleted(let count) = outcome { driver.statistics.expired += count }
         // A consumer may have had the first message of a group, and the next one may follow now.
-        if state.queue.attributes.isFIFO { driver.wake(state) }
+        if state.queue.attributes.isFIFO || state.pull != nil { driver.wake(state) }
         onOutcome(state.queue.key, outcome)
     }
 
@@ -140,6 +140,10 @@ package final class MessageExpiry {
     ) {
         guard let state = driver.queues[key] else { return completion(.failure(.noSuchQueue)) }
         guard !driver.paused.contains(key.account), state.deferred == nil else { return completion(.failure(.busy)) }
+        guard driver.mayAddRows(to: state, else: { [self] in putBack(letters, into: key, completion: completion) })
+        else {
+            return
+        }
         let now: Timestamp = driver.clock.now
         let messages: [QueueMessage] = letters.map { place, content in
             let group: MessageGroup? = state.group(content.groupID)

@@ -57,8 +57,12 @@ extension Queue {
         return JSONValue.object(members).bytes
     }
 
-    /// The write of a queue that no client creates: a kept one, or one that moves to this cell.
-    var creation: ConfigurationChange { ConfigurationChange(key: key.configurationKey, value: configuration) }
+    /// The write of the queue's row.
+    var write: ConfigurationChange {
+        var change = ConfigurationChange(key: key.configurationKey, value: configuration)
+        if attributes.isPull { change.minimumFormat = StoreMark.formatWithPulling }
+        return change
+    }
 
     /// Reads a configuration entry; nil when ``configuration`` did not write it.
     init?(_ entry: ConfigurationEntry) {

@@ -77,7 +77,7 @@ extension QueueDriver {
             guard stateIncludingKept(queue.key) == nil else {
                 return end { completion(.failure(.attributeDiffers("QueueArn"))) }
             }
-            store.configure([queue.creation]) { [self] result in
+            store.configure([queue.write]) { [self] result in
                 end { [self] in
                     if case .success = result { install(queue, inFlight: limits.inFlightPerQueue) }
                     completion(result.map { (former, queue.number) }.mapError { .store($0) })

@@ -47,11 +47,8 @@ extension QueueDriver {
             guard queue.tags.count <= quotas.tagsPerResource else {
                 return done(.failure(.tooManyTags(limit: quotas.tagsPerResource)))
             }
-            let entry = ConfigurationChange(
-                key: key.configurationKey,
-                value: queue.configuration,
-                expectedRevision: 0
-            )
+            var entry: ConfigurationChange = queue.write
+            entry.expectedRevision = 0
             if let text = refuseRecord(entry.key, entry.value?.count ?? 0, key.account) {
                 return done(.failure(.tooLarge(text)))
             }
@@ -160,6 +157,7 @@ extension QueueDriver {
     func install(_ queue: Queue, inFlight: Int) {
         let state = QueueState(queue, inFlight: inFlight, usage: accounts[queue.key.account])
         guard !state.isKept else { return installKept(state) }
+        state.lastReceive = clock.now
         queues[queue.key] = state
         onRecord(queue.key.configurationKey, queue.configuration.count, queue.key.account)
         if queuesByNumber.updateValue(state, forKey: queue.number) == nil {
@@ -200,6 +198,7 @@ extension QueueDriver {
         statistics.queues = queues.count
         if let timer = state.wakeTimer { clock.cancel(timer) }
         state.wakeTimer = nil
+        state.pull?.view?.noteQueueChanged()
         for watcher in state.watchers { watcher.queueChanged() }
         for waiter in state.waiters {
             finish(waiter, .failure(.noSuchQueue))
@@ -235,7 +234,7 @@ extension QueueDriver {
             guard queue.tags.count <= max(quotas.tagsPerResource, state.queue.tags.count) else {
                 return done(.failure(.tooManyTags(limit: quotas.tagsPerResource)))
             }
-            var entry = ConfigurationChange(key: key.configurationKey, value: queue.configuration)
+            var entry: ConfigurationChange = queue.write
             entry.usesReserve = usesReserve
             let bytes = entry.value?.count ?? 0
             if let text = refuseRecord(entry.key, bytes, key.account) { return done(.failure(.tooLarge(text))) }

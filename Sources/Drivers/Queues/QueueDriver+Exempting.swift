@@ -38,7 +38,7 @@ extension QueueDriver {
         changes.run(for: account.number) { [self] end in
             state.isSavingExemption = false
             guard queuesByNumber[state.queue.number] === state, !paused.contains(account) else { return end {} }
-            var change: ConfigurationChange = state.queue.creation
+            var change: ConfigurationChange = state.queue.write
             change.usesReserve = true
             // After a failure, the next start exempts more than it has to.
             store.configure([change]) { _ in end {} }

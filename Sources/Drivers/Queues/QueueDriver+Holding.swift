@@ -18,8 +18,8 @@ extension QueueDriver {
         let release: Release = {
             for write in state.deferred.take() ?? [] { write() }
         }
-        store.counts(queue: state.queue.number, now: clock.now) { [self] result in
-            let outcome = result.mapError(QueueFault.store).flatMap { counts -> Result<Release?, QueueFault> in
+        counts(of: key) { [self] result in
+            let outcome = result.flatMap { counts -> Result<Release?, QueueFault> in
                 guard !state.isRemoved else { return .failure(.noSuchQueue) }
                 guard stateIncludingKept(key.keptQueue)?.isOccupied != true else { return .success(nil) }
                 let isEmpty = counts.visible + counts.inFlight + counts.delayed == 0 && state.deferred?.isEmpty == true

@@ -38,7 +38,7 @@ extension QueueDriver {
             guard !paused.contains(key.account) else { return end { completion(.failure(Self.moving)) } }
             guard stateIncludingKept(key) == nil else { return end { completion(.success(())) } }
             let queue: Queue = makeKeptQueue(key, number: store.nextSequence())
-            store.configure([queue.creation]) { [self] result in
+            store.configure([queue.write]) { [self] result in
                 if case .success = result { install(queue, inFlight: 0) }
                 end { completion(result) }
             }
@@ -62,7 +62,7 @@ extension QueueDriver {
             let removals: [ConfigurationChange] = states.map {
                 ConfigurationChange(key: $0.queue.key.configurationKey, value: nil)
             }
-            store.configure((removals + renamed.map { $0.creation }).usingReserve) { [self] result in
+            store.configure((removals + renamed.map { $0.write }).usingReserve) { [self] result in
                 if case .success = result {
                     for (state, queue) in zip(states, renamed) {
                         let size: QueueSize = state.size

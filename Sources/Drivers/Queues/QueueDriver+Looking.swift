@@ -73,7 +73,20 @@ extension QueueDriver {
 
     /// An upper bound in seconds, which each sweep makes exact. Nil for an empty queue, and while it is unknown.
     package func ageOfOldestMessage(in queue: QueueKey) -> Int64? {
-        size(of: queue)?.oldest.map { max(0, clock.now.milliseconds - $0.milliseconds + 999) / 1_000 }
+        let age: Duration? =
+            queues[queue].map(ageOfOldestMessage(in:)) ?? size(of: queue)?.oldest.map { clock.now - $0 }
+        return age.map { max(0, $0.milliseconds + 999) / 1_000 }
+    }
+
+    func ageOfOldestMessage(in state: QueueState) -> Duration? {
+        let ofRows: Duration? = state.size.oldest.map { clock.now - $0 }
+        guard let oldest = view(of: state)?.backlog.oldest else { return ofRows }
+        return max(ofRows ?? .zero, clock.wall - oldest)
+    }
+
+    /// For how long no consumer has asked for the messages of a queue; nil when there is no such queue.
+    package func idleTime(of queue: QueueKey) -> Duration? {
+        queues[queue].map { $0.isAwaited ? .zero : clock.now - $0.lastReceive }
     }
 
     /// Reads messages in the order of their keys. Nothing changes.
@@ -140,6 +153,9 @@ extension QueueDriver {
         in queue: QueueKey,
         completion: @escaping (Result<QueuedMessage?, QueueFault>) -> Void
     ) {
+        if let received = queues[queue].flatMap(view(of:))?.message(message) {
+            return completion(keyFault(queue).map { .failure(.key($0)) } ?? .success(received))
+        }
         look(into: queue, after: message.predecessor, limit: 1, bytes: 1) { result in
             completion(result.map { $0.first { $0.key == message } })
         }
@@ -172,6 +188,7 @@ extension QueueDriver {
                 case .success(let found):
                     let count: Int = found.count { $0 }
                     if !state.isKept { statistics.deleted += UInt64(count) }
+                    if state.pull != nil, count > 0 { wake(state) }
                     outcome = outcome.map { $0 + count }
                 }
                 pending -= 1

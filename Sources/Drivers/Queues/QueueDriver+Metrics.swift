@@ -17,7 +17,7 @@ extension QueueDriver {
         }
     }
 
-    private func measure(_ state: QueueState) {
+    func measure(_ state: QueueState) {
         // Until all queues were looked through, none needs to be remembered.
         guard measured != nil else { return }
         state.isMeasured = true
@@ -49,7 +49,7 @@ extension QueueDriver {
     private func measure(_ due: ArraySlice<QueueState>, then: @escaping () -> Void) {
         let due = due.drop { $0.isRemoved }
         guard !isShutDown, let state = due.first else { return then() }
-        store.counts(queue: state.queue.number, now: clock.now) { [self] result in
+        knownCounts(of: state) { [self] result in
             // The metrics of a removed queue may have been purged with its account meanwhile.
             if case .success(let counts) = result, !state.isRemoved { note(counts, of: state) }
             measure(due.dropFirst(), then: then)
@@ -63,8 +63,8 @@ extension QueueDriver {
         tally.add(.messagesDelayed, Int(clamping: counts.delayed))
         let isEmpty = counts.visible + counts.inFlight + counts.delayed == 0
         if !isEmpty, !state.isMeasured { measure(state) }
-        let oldest = isEmpty ? nil : state.size.oldest
-        tally.add(.ageOfOldestMessage, oldest.map { Int((clock.now - $0).milliseconds / 1_000) } ?? 0)
+        let age: Duration? = isEmpty ? nil : ageOfOldestMessage(in: state)
+        tally.add(.ageOfOldestMessage, age.map { Int($0.milliseconds / 1_000) } ?? 0)
     }
 }
 

@@ -234,6 +234,9 @@ extension QueueDriver {
         _ move: QueueMove
     ) -> Result<QueueState, MoveRefusal> {
         if let destination = move.destination {
+            guard destination.pull == nil || content.home == destination.arn else {
+                return .failure(MoveRefusal(text: destination.queue.key.pullRefusal))
+            }
             let text: String? =
                 destination.isRemoved ? "AWS.SimpleQueueService.NonExistentQueue" : move.refusal(destination.queue)
             return text.map { .failure(MoveRefusal(text: $0)) } ?? .success(destination)
@@ -256,10 +259,7 @@ extension QueueDriver {
         _ done: @escaping (String?) -> Void
     ) {
         guard let group = groups.first else { return done(nil) }
-        guard group.destination.deferred == nil else {
-            group.destination.deferred?.append { [self] in write(groups, of: move, done) }
-            return
-        }
+        guard mayAddRows(to: group.destination, else: { [self] in write(groups, of: move, done) }) else { return }
         guard !group.destination.isRemoved else {
             for left in groups { handBack(left.keys, to: move.state) }
             return done("AWS.SimpleQueueService.NonExistentQueue")

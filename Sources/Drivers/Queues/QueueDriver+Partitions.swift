@@ -21,7 +21,7 @@ extension QueueDriver {
             }
             var queue: Queue = state.queue
             queue.tags = time.map { [Tag(key: QueueState.withdrawalTag, value: "\($0.milliseconds)")] } ?? []
-            store.configure([queue.creation]) { [tags = queue.tags] result in
+            store.configure([queue.write]) { [tags = queue.tags] result in
                 if case .success = result { state.queue.tags = tags }
                 end { completion(result) }
             }

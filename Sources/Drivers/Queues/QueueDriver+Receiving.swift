@@ -43,6 +43,22 @@ public struct ReceivedQueueMessage: Sendable, Equatable {
     public var content: QueueMessageContent
 }
 
+extension ReceivedQueueMessage {
+    /// The first receipt of a message of a pull queue.
+    package init(_ content: QueueMessageContent, key: MessageKey, from queue: Queue, at now: Timestamp, wall: Timestamp)
+    {
+        self.init(
+            key: key,
+            queue: queue.number,
+            sentAt: content.origin?.time ?? wall,
+            receiveCount: 1,
+            firstReceivedAt: wall,
+            receivedAt: now,
+            content: content
+        )
+    }
+}
+
 /// Names a receive for ``QueueDriver/cancel(_:)``.
 public struct QueueReceiveToken: Hashable, Sendable {
     /// The driver's own number.
@@ -118,11 +134,12 @@ extension QueueDriver {
             completion(.failure(.busy))
             return token
         }
+        state.lastReceive = clock.now
         let wait = isShutDown ? .zero : request.wait ?? state.queue.attributes.receiveWait
         let waiter = QueueWaiter(
             number: lastWaiter,
             state: state,
-            limit: max(1, request.limit),
+            limit: max(1, min(request.limit, 1 << 20)),
             visibilityTimeout: request.visibilityTimeout ?? state.queue.attributes.visibilityTimeout,
             wait: wait,
             deadline: clock.now + wait,
@@ -142,6 +159,8 @@ extension QueueDriver {
 
     private func repeatAttempt(_ attempt: String, _ receipts: [ReceiveAttempts.Receipt], for waiter: QueueWaiter) {
         let state = waiter.state
+        let retry: () -> Void = { [self] in repeatAttempt(attempt, receipts, for: waiter) }
+        if view(of: state)?.moveReceivedToRows(then: retry) == true { return }
         let (budget, bytes) = budget(reading: receipts.count, from: state)
         budget.reserve(bytes) { [self] reservation, hasWaited in
             if hasWaited, let fault = fault(resuming: waiter) {
@@ -194,6 +213,13 @@ extension QueueDriver {
 
     /// Looks for messages for the receives that wait on a queue.
     func wake(_ state: QueueState) {
+        state.pull?.noteChange()
+        state.pull?.view?.noteQueueChanged()
+        wakeConsumers(of: state)
+    }
+
+    /// The same when no row has changed.
+    func wakeConsumers(of state: QueueState) {
         state.version += 1
         for watcher in state.watchers { watcher.queueChanged() }
         pump(state)
@@ -265,13 +291,21 @@ extension QueueDriver {
 
     private static let maximumPumping: Int = 32
 
-    /// Asks the store once for `waiter`, and answers it if there are messages or if it does not wait.
+    /// Looks once for `waiter`, and answers it if there are messages or if it does not wait.
     ///
     /// - Parameters:
     ///   - waiter: the receive.
     ///   - then: called afterwards with the queue's version at the time of the question, and whether another receive might have
     ///     found more messages.
     private func attempt(_ waiter: QueueWaiter, then: @escaping (UInt64, Bool) -> Void) {
+        guard waiter.state.pull != nil,
+            let pull = PullAttempt(waiter, in: self, version: waiter.state.version, then: then)
+        else { return readRows(for: waiter, then: then) }
+        pull.start()
+    }
+
+    /// Makes an attempt in the store.
+    func readRows(for waiter: QueueWaiter, then: @escaping (UInt64, Bool) -> Void) {
         let state = waiter.state
         waiter.isAttempting = true
         state.receiving += 1
@@ -291,6 +325,7 @@ extension QueueDriver {
             }
             state.inFlight += room
             let version = state.version
+            let changes: UInt64 = state.pull?.changes ?? 0
             let now = clock.now
             let redrive = redrive(of: state)
             let letters = redrive.flatMap { queuesByNumber[$0.deadLetterQueue] }
@@ -304,6 +339,10 @@ extension QueueDriver {
                 within: ReadReservation(bytes: reservation.bytes, in: reservation)
             ) { [self] result in
                 letters?.redriving -= 1
+                if let pull = state.pull, case .success(let receipt) = result {
+                    pull.note(receipt, limit: room, after: changes, isFIFO: state.queue.attributes.isFIFO)
+                    if !receipt.redriven.isEmpty { pull.view?.noteQueueChanged() }
+                }
                 if let redrive, case .success(let receipt) = result, !receipt.redriven.isEmpty {
                     removeStrays(of: redrive.deadLetterQueue)
                 }
@@ -341,7 +380,7 @@ extension QueueDriver {
             return then(version, true)
         }
         state.pace.note(receipt, at: receivedAt, isCurrent: version == state.version)
-        if let next = receipt.nextVisibleAt, !state.queue.attributes.isFIFO {
+        if let next = receipt.nextVisibleAt, !state.queue.attributes.isFIFO, state.pull == nil {
             state.drained = DrainedQueue(version: version, checkedAt: receivedAt, nextVisibleAt: next)
         }
         noteRedriven(receipt.redriven, from: state)
@@ -372,22 +411,26 @@ extension QueueDriver {
         }
         if waiter.isDone {
             handBack(receipt.messages.map { $0.key }, to: state)
-        } else if !messages.isEmpty || waiter.isExpired || waiter.wait <= .zero || isShutDown {
-            if let attempt = waiter.attempt, !messages.isEmpty {
-                let receipts = messages.map { ReceiveAttempts.Receipt(key: $0.key, receiveCount: $0.receiveCount) }
-                state.attempts.note(
-                    attempt,
-                    receipts,
-                    at: receivedAt,
-                    hiddenUntil: receivedAt + waiter.visibilityTimeout
-                )
-            }
-            finish(waiter, .success(messages))
+        } else if messages.isEmpty, let pull = PullAttempt(waiter, in: self, version: version, then: then) {
+            return pull.askView()
+        } else {
+            answer(waiter, with: messages)
         }
         // The store names this time if the receive has taken everything that was visible.
-        let mayHaveMore = receipt.nextVisibleAt.map { $0 <= receivedAt } ?? true
+        let mayHaveMore: Bool = state.pull?.view != nil || receipt.nextVisibleAt.map { $0 <= receivedAt } ?? true
         then(version, mayHaveMore)
         if let time = nextWake(of: state, after: receipt, returned: messages.count) { arm(state, at: time) }
+    }
+
+    /// Ends a receive with what an attempt has found, unless that is nothing and the receive waits on.
+    func answer(_ waiter: QueueWaiter, with messages: [ReceivedQueueMessage]) {
+        guard !messages.isEmpty || waiter.isExpired || waiter.wait <= .zero || isShutDown else { return }
+        if let attempt = waiter.attempt, let receivedAt = messages.first?.receivedAt {
+            let receipts = messages.map { ReceiveAttempts.Receipt(key: $0.key, receiveCount: $0.receiveCount) }
+            let hiddenUntil: Timestamp = receivedAt + waiter.visibilityTimeout
+            waiter.state.attempts.note(attempt, receipts, at: receivedAt, hiddenUntil: hiddenUntil)
+        }
+        finish(waiter, .success(messages))
     }
 
     func message(
@@ -404,7 +447,7 @@ extension QueueDriver {
         return ReceivedQueueMessage(
             key: stored.key,
             queue: state.queue.number,
-            sentAt: sentAt,
+            sentAt: content.origin?.time ?? sentAt,
             receiveCount: stored.receiveCount,
             firstReceivedAt: Timestamp(milliseconds: sentAt.milliseconds &+ wait),
             receivedAt: receivedAt,

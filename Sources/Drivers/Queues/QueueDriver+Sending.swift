@@ -155,6 +155,7 @@ extension QueueDriver {
         completion: @escaping (Result<[SentMessage], QueueFault>) -> Void
     ) {
         guard let state = queues[key] else { return completion(.failure(.noSuchQueue)) }
+        guard state.pull == nil else { return completion(.failure(.pull(key.pullRefusal))) }
         guard state.deferred == nil else {
             state.deferred?.append { self.send(messages, to: key, ids: ids, row: row, completion: completion) }
             return
@@ -242,8 +243,8 @@ extension QueueDriver {
         completion: @escaping (Result<Void, QueueDeliveryFault>) -> Void
     ) {
         guard let state = state(of: queue) else { return completion(.failure(.noSuchQueue)) }
-        guard state.deferred == nil else {
-            state.deferred?.append { [self] in
+        if state.deferred != nil || state.pull != nil {
+            let retry: () -> Void = { [self] in
                 deliver(
                     batch,
                     to: queue,
@@ -256,7 +257,7 @@ extension QueueDriver {
                     completion: completion
                 )
             }
-            return
+            guard mayAddRows(to: state, else: retry) else { return }
         }
         guard !paused.contains(state.queue.key.account) else {
             return completion(.failure(.store(StoreError(.conflict, "the account of \(queue) is moving"))))
@@ -283,7 +284,7 @@ extension QueueDriver {
             durable: isDurable
         )
         send.row = row
-        send.isShortLived = state.expectsConsumer(of: send, at: now)
+        send.isShortLived = state.pull == nil && state.expectsConsumer(of: send, at: now)
         if send.isShortLived, batch.allSatisfy({ $0.fingerprint != 0 }) {
             send.bodies = batch.map { QueueSend.Body(event: $0.fingerprint, count: $0.payload.count) }
         }
@@ -305,7 +306,7 @@ extension QueueDriver {
         state.usage.count(messages: messages.count - repeated.count, bytes: size - leftOut)
     }
 
-    private func count(_ batch: [QueueDelivery], repeated: Int, age: Int64, in state: QueueState) {
+    func count(_ batch: [QueueDelivery], repeated: Int, age: Int64, in state: QueueState) {
         statistics.sent += UInt64(batch.count - repeated)
         statistics.delivered += UInt64(batch.count)
         statistics.deliveryMilliseconds += UInt64(age)
@@ -322,17 +323,7 @@ extension QueueDriver {
     ) -> QueueMessage {
         let id = MessageID(using: &generator)
         let deduplication = state.deduplication(of: delivery, id)
-        let content = QueueMessageContent(
-            id: id,
-            home: state.arn,
-            sender: Self.deliverySender,
-            traceHeader: delivery.traceHeader,
-            groupID: delivery.groupID,
-            deduplicationID: state.queue.attributes.isFIFO ? delivery.deduplicationID ?? id.description : nil,
-            attributes: attributes,
-            body: [],
-            keptDelivery: delivery.keptDelivery
-        )
+        let content: QueueMessageContent = state.content(of: delivery, attributes, id: id)
         return QueueMessage(
             key: MessageKey(delivery.ref),
             sentAt: now,
@@ -340,6 +331,23 @@ extension QueueDriver {
             group: state.group(delivery.groupID),
             deduplication: deduplication,
             content: content.encoded(body: delivery.payload)
+        )
+    }
+}
+
+extension QueueState {
+    /// The message of a delivery, without its body.
+    func content(of delivery: QueueDelivery, _ attributes: [MessageAttribute], id: MessageID) -> QueueMessageContent {
+        QueueMessageContent(
+            id: id,
+            home: arn,
+            sender: QueueDriver.deliverySender,
+            traceHeader: delivery.traceHeader,
+            groupID: delivery.groupID,
+            deduplicationID: queue.attributes.isFIFO ? delivery.deduplicationID ?? id.description : nil,
+            attributes: attributes,
+            body: [],
+            keptDelivery: delivery.keptDelivery
         )
     }
 }

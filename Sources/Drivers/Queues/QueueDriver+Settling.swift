@@ -25,24 +25,57 @@ extension QueueDriver {
     ) {
         guard let state = queues[queue] else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
+        guard let view = view(of: state) else {
+            return deleteRows(messages, from: state, receivedAt: receivedAt, completion: completion)
+        }
+        view.delete(messages) { [self] result in
+            guard case .success(let outcomes) = result else { return completion(result) }
+            _ = countDeleted(messages, outcomes, in: state)
+            let rest: [Int] = outcomes.indices.filter { outcomes[$0] == .missing }
+            guard !rest.isEmpty else { return completion(result) }
+            // The account may have begun to move meanwhile.
+            guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
+            deleteRows(rest.map { messages[$0] }, from: state, receivedAt: nil) { result in
+                guard case .success(let ofRows) = result else { return completion(result) }
+                var all: [MessageDeletion.Outcome] = outcomes
+                for (index, outcome) in zip(rest, ofRows) { all[index] = outcome }
+                completion(.success(all))
+            }
+        }
+    }
+
+    private func countDeleted(
+        _ messages: [MessageDeletion],
+        _ outcomes: [MessageDeletion.Outcome],
+        in state: QueueState
+    )
+        -> Int
+    {
+        var deleted: [MessageKey] = []
+        deleted.reserveCapacity(messages.count)
+        for (message, outcome) in zip(messages, outcomes) where outcome == .deleted { deleted.append(message.key) }
+        statistics.deleted += UInt64(deleted.count)
+        tally(of: state).count(.messagesDeleted, times: deleted.count)
+        if !deleted.isEmpty { onConsumption?(QueueConsumption(.deleted, deleted, in: state.arn)) }
+        return deleted.count
+    }
+
+    private func deleteRows(
+        _ messages: [MessageDeletion],
+        from state: QueueState,
+        receivedAt: Timestamp?,
+        completion: @escaping (Result<[MessageDeletion.Outcome], QueueFault>) -> Void
+    ) {
         let now: Timestamp = clock.now
         store.delete(queue: state.queue.number, messages, now: now) { [self] result in
             if case .success(let outcomes) = result {
-                var deleted: [MessageKey] = []
-                deleted.reserveCapacity(messages.count)
-                for (message, outcome) in zip(messages, outcomes) where outcome == .deleted {
-                    deleted.append(message.key)
-                }
-                let count = deleted.count
-                statistics.deleted += UInt64(count)
-                tally(of: state).count(.messagesDeleted, times: count)
+                let count: Int = countDeleted(messages, outcomes, in: state)
                 state.inFlight = max(0, state.inFlight - count)
-                if count > 0 { onConsumption?(QueueConsumption(.deleted, deleted, in: state.arn)) }
                 if count > 0, let receivedAt {
                     noteDelete(of: count, from: state, receivedAt: receivedAt, askedAt: now)
                 }
                 // The next messages of the groups may follow.
-                if state.queue.attributes.isFIFO, count > 0 { wake(state) }
+                if state.queue.attributes.isFIFO || state.pull != nil, count > 0 { wake(state) }
             }
             completion(result.mapError { .store($0) })
         }
@@ -59,6 +92,23 @@ extension QueueDriver {
     ) {
         guard let state = queues[queue] else { return completion(.failure(.noSuchQueue)) }
         guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
+        guard let view = view(of: state) else {
+            return changeVisibility(ofRow: key, receipt: receipt, in: state, to: timeout, completion: completion)
+        }
+        view.changeVisibility(of: key, receipt: receipt, to: timeout) { [self] result in
+            guard result == .success(false) else { return completion(result) }
+            guard !paused.contains(queue.account) else { return completion(.failure(.busy)) }
+            changeVisibility(ofRow: key, receipt: receipt, in: state, to: timeout, completion: completion)
+        }
+    }
+
+    private func changeVisibility(
+        ofRow key: MessageKey,
+        receipt: UInt32?,
+        in state: QueueState,
+        to timeout: Duration,
+        completion: @escaping (Result<Bool, QueueFault>) -> Void
+    ) {
         let now = clock.now
         store.changeVisibility(
             queue: state.queue.number,
@@ -85,15 +135,29 @@ extension QueueDriver {
             return completion(.failure(.purgeInProgress))
         }
         state.purgedAt = now
-        let finish: StoreCompletion<Void> = { result in
+        let finish = { (result: Result<Void, QueueFault>) in
             if case .failure = result { state.purgedAt = nil }
-            completion(result.mapError { .store($0) })
+            completion(result)
         }
+        guard let view = view(of: state) else { return purgeRows(of: state, completion: finish) }
+        view.skipBacklog { [self] result in
+            guard case .success = result else { return finish(result) }
+            if paused.contains(queue.account) {
+                finish(.failure(.busy))
+            } else {
+                purgeRows(of: state, completion: finish)
+            }
+        }
+    }
+
+    private func purgeRows(of state: QueueState, completion: @escaping (Result<Void, QueueFault>) -> Void) {
+        let finish: StoreCompletion<Void> = { completion($0.mapError { .store($0) }) }
         store.purge(queue: state.queue.number) { [self] result in
             guard case .success = result else { return finish(result) }
             state.inFlight = 0
+            if state.pull != nil { wake(state) }
             // Only now can no message move there any more.
-            guard let kept = stateIncludingKept(queue.keptQueue) else { return finish(result) }
+            guard let kept = stateIncludingKept(state.queue.key.keptQueue) else { return finish(result) }
             store.purge(queue: kept.queue.number, completion: finish)
         }
     }
@@ -101,8 +165,20 @@ extension QueueDriver {
     /// Counts the messages of a queue.
     public func counts(of queue: QueueKey, completion: @escaping (Result<QueueCounts, QueueFault>) -> Void) {
         guard let state = queues[queue] else { return completion(.failure(.noSuchQueue)) }
+        let finish: StoreCompletion<QueueCounts> = { completion($0.mapError { .store($0) }) }
+        guard let view = view(of: state) else { return knownCounts(of: state, completion: finish) }
+        view.refresh { [self] in knownCounts(of: state, completion: finish) }
+    }
+
+    /// The same without asking the owner of a pull queue's log.
+    func knownCounts(of state: QueueState, completion: @escaping StoreCompletion<QueueCounts>) {
+        // A message that becomes a row meanwhile is counted twice rather than not at all.
+        let backlog: ViewBacklog? = view(of: state)?.backlog
         store.counts(queue: state.queue.number, now: clock.now) { result in
-            completion(result.mapError { .store($0) })
+            guard let backlog, case .success(var counts) = result else { return completion(result) }
+            counts.visible += backlog.waiting
+            counts.inFlight += backlog.received
+            completion(.success(counts))
         }
     }
 

@@ -25,10 +25,10 @@ extension QueueDriver {
         }
     }
 
-    /// The redrive rule of a queue; nil while the dead-letter queue does not exist or is held empty.
+    /// The redrive rule of a queue; nil while the dead-letter queue does not exist, is held empty or is a pull queue.
     func redrive(of state: QueueState) -> QueueRedrive? {
         guard let policy = state.queue.attributes.redrive, let target = self.state(of: policy.deadLetterTarget),
-            target !== state, target.deferred == nil
+            target !== state, target.deferred == nil, target.pull == nil
         else { return nil }
         return QueueRedrive(
             maxReceiveCount: UInt32(policy.maxReceiveCount),

@@ -77,6 +77,8 @@ public final class QueueDriver {
     private(set) lazy var heldAnswers: HeldAnswers = HeldAnswers(clock: clock) { [weak self] in
         self?.queuesByNumber[$0]?.hasBacklog == true
     }
+    /// Gives a pull queue the view of its subscriber, if it has one. Nil in a node without subscribers.
+    package var makeView: ((PullQueue) -> (any QueueView)?)?
 
     /// Creates a driver; call ``load(completion:)`` before anything else.
     ///
@@ -294,6 +296,13 @@ final class QueueState {
     /// Whether the queue is in ``QueueDriver/measured``.
     var isMeasured = false
     var flow: RecentFlow = RecentFlow()
+    /// Nil unless it is a pull queue.
+    let pull: PullState?
+    /// When the latest receive began, or else when this node got the queue.
+    var lastReceive: Timestamp = .zero
+
+    /// Whether a consumer waits to be woken.
+    var isAwaited: Bool { !waiters.isEmpty || !watchers.isEmpty }
 
     /// Whether it has messages, or some may be moving into it.
     var isOccupied: Bool { size.count > 0 || redriving > 0 }
@@ -304,5 +313,6 @@ final class QueueState {
         self.inFlight = inFlight
         arn = queue.arn.description
         isKept = queue.key.isKept
+        pull = queue.attributes.isPull ? PullState() : nil
     }
 }

@@ -25,6 +25,8 @@ public enum QueueFault: Error, Sendable, Equatable {
     case busy
     /// The node takes no new messages.
     case draining
+    /// A pull queue cannot do this; the text for the client.
+    case pull(String)
     /// The key of the queue cannot be used.
     case key(KeyFault)
     /// The store failed.

@@ -9,6 +9,8 @@ extension QueueMessageContent {
     /// The attribute that holds ``keptDelivery``. No sender can choose the name. Earlier versions read it as any attribute, so a
     /// cell can have nodes of both.
     private static let keptName = "busbar:delivery"
+    /// The same for ``origin``.
+    private static let originName: String = "busbar:origin"
 
     /// The stored form: version, flags, id, texts with their lengths, and the body up to the end.
     public var encoded: [UInt8] { encoded(body: body[...]) }
@@ -18,6 +20,9 @@ extension QueueMessageContent {
         size += (traceHeader?.utf8.count ?? 0) + (groupID?.utf8.count ?? 0)
         size += deduplicationID?.utf8.count ?? 0
         var attributes: [MessageAttribute] = attributes
+        if let origin {
+            attributes.append(MessageAttribute(name: Self.originName, dataType: "Binary", value: .binary(origin.bytes)))
+        }
         if let keptDelivery {
             attributes.append(MessageAttribute(name: Self.keptName, dataType: "Binary", value: .binary(keptDelivery)))
         }
@@ -99,6 +104,11 @@ extension QueueMessageContent {
             kept = bytes
             attributes.removeLast()
         }
+        var origin: LogOrigin?
+        if let last = attributes.last, last.name == Self.originName, case .binary(let bytes) = last.value {
+            origin = LogOrigin(bytes: bytes)
+            attributes.removeLast()
+        }
         self.init(
             id: MessageID(high: high, low: low),
             home: home,
@@ -108,7 +118,8 @@ extension QueueMessageContent {
             deduplicationID: deduplication,
             attributes: attributes,
             body: Array(encoded[reader.position...]),
-            keptDelivery: kept
+            keptDelivery: kept,
+            origin: origin
         )
     }
 }

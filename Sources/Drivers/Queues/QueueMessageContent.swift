@@ -53,6 +53,8 @@ public struct QueueMessageContent: Sendable, Equatable {
     public var body: [UInt8]
     /// What a dead letter keeps of its delivery, so that it can be made again. Consumers do not see it.
     public var keptDelivery: [UInt8]?
+    /// For a message that comes from a pull queue.
+    package var origin: LogOrigin?
 }
 
 /// The rules of SendMessage (spec: control §13.3).

@@ -43,7 +43,7 @@ final class ReceiveBudget {
 extension QueueDriver {
     /// The budget of a queue's owner, and the most that `count` messages can take: 1 MiB each, or all that the queue may hold.
     func budget(reading count: Int, from state: QueueState) -> (budget: ReceiveBudget, bytes: Int) {
-        let bytes = min(min(count, 1 << 20) << 20, Int(state.size.bytes) + state.usage.unwrittenBytes)
+        let bytes: Int = min(count << 20, QueueReceipt.maximumBytes, Int(state.size.bytes) + state.usage.unwrittenBytes)
         if let budget = receiveBudgets[state.usage.account] { return (budget, bytes) }
         let budget = ReceiveBudget(clock: clock, memory: state.usage.memory)
         receiveBudgets[state.usage.account] = budget

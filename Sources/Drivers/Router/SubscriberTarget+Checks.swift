@@ -1,4 +1,5 @@
 import EventModel
+import Queues
 import SansIO
 
 /// The checks of CreateSubscriber and UpdateSubscriber (spec: retained-buses §5).
@@ -23,7 +24,9 @@ extension SubscriberTarget {
             guard let queue = ARN.ofResource(text), queue.service == "sqs", queue.region == subscriber.region,
                 AccountID(queue.account) == subscriber.account
             else { throw .invalid("OnFailureConfiguration.Arn must be a queue of the subscriber's account and region") }
+            try router.targets.kinds.refusePullQueue(queue, of: subscriber.account)
         }
+        if QueueKey(arn).flatMap(router.queues.queue)?.attributes.isPull == true { try checkPulling(configuration) }
         let revision: TargetRevision =
             revision(for: subscriber, bus: bus, isOrdered: false, configuration: configuration, key: 0)
         guard let qualified = ARN.ofResource(revision.target.arn) else { throw .malformed(revision.target.arn) }
@@ -36,6 +39,27 @@ extension SubscriberTarget {
             TargetRequest(definition: definition, id: subscriber.name, arn: qualified, bus: revision.bus)
         request.subscribed = revision.subscriberSettings["Parameters"]?.object ?? [:]
         try router.targets.kinds.check(request)
+    }
+
+    /// Refuses the settings that a pull queue would ignore.
+    private static func checkPulling(_ configuration: JSONObject) throws(TargetFault) {
+        func value(_ block: String, _ name: String) -> JSONValue? { configuration[block]?.object?[name] }
+        guard value("RetryPolicy", "MaxRetryAttempts")?.integer == nil,
+            value("RetryPolicy", "MaxEventAgeInSeconds")?.integer == nil
+        else {
+            throw .invalid(
+                "RetryPolicy cannot limit the events of a pull queue. Give the queue a RedrivePolicy instead"
+            )
+        }
+        guard value("BatchConfiguration", "MaxBatchWindowInSeconds")?.integer ?? 0 == 0 else {
+            throw .invalid("BatchConfiguration.MaxBatchWindowInSeconds must be 0 for a pull queue")
+        }
+        guard value("InvokeConfiguration", "SqsParameters")?.object?["MessageDeduplicationId"]?.string ?? "" == ""
+        else {
+            throw .invalid(
+                "SqsParameters.MessageDeduplicationId has no effect on a pull queue. Let the publisher set DeduplicationId"
+            )
+        }
     }
 
     /// Buses can be anywhere, as for rules, and so can what the node's configuration leads out of the cluster.

@@ -2,6 +2,7 @@ import Authorization
 import BusFeeds
 import EventModel
 import KeyManagement
+import Queues
 import RetainedModel
 import Router
 import SansIO
@@ -36,6 +37,7 @@ package final class SubscriberCatalog {
             return record(subscriber)?.bus == bus || changing.contains(ResourceKey(subscriber))
                 || table.hasUndecodableRow(of: subscriber.account, region: subscriber.region)
         }
+        host.catalog = self
         host.onRevoked = { [weak self] in self?.noteRevoked($0) }
         router.durableServices.add(pumps.positions, table, detachments.table, pumps)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }
@@ -74,6 +76,13 @@ package final class SubscriberCatalog {
     ) {
         let key: ResourceKey = ResourceKey(record.arn)
         if let existing = table[key] { return completion(.failure(.alreadyExists(existing))) }
+        if let queue = record.targetQueue, router.queues.queue(queue)?.attributes.isPull == true,
+            let other = pumps.oldest(withQueue: queue)?.record.arn
+        {
+            let text: String =
+                "The pull queue \(queue.name) belongs to the subscriber \(other.name), and can have no other."
+            return completion(.failure(.invalid(text)))
+        }
         do throws(ResourceError) { _ = try table.prepare(record, at: key) } catch {
             return completion(.failure(SubscriberError(error)))
         }
@@ -91,7 +100,11 @@ package final class SubscriberCatalog {
                 case .success(let status):
                     if let error = denial(of: caller, on: record.bus, by: status) { return finish(.failure(error)) }
                     var record: SubscriberRecord = record
-                    record.run = SubscriberRun(number: 0, origin: status.position, head: status.head)
+                    do throws(SubscriberError) {
+                        record.run = try SubscriberRun(number: 0, at: status, sequence: record.startSequence)
+                    } catch {
+                        return finish(.failure(error))
+                    }
                     commit(record, on: record.link) { [record] in finish($0.map { record }) }
                 }
             }
@@ -125,9 +138,27 @@ package final class SubscriberCatalog {
         to point: StartingPoint,
         completion: @escaping Completion<SubscriberRecord>
     ) {
+        rewind(subscriber, to: point, sequence: nil, completion: completion)
+    }
+
+    /// The same for the event with a sequence.
+    package func rewind(
+        _ subscriber: SubscriberARN,
+        toSequence sequence: UInt64,
+        completion: @escaping Completion<SubscriberRecord>
+    ) {
+        rewind(subscriber, to: .horizon, sequence: sequence, completion: completion)
+    }
+
+    private func rewind(
+        _ subscriber: SubscriberARN,
+        to point: StartingPoint,
+        sequence: UInt64?,
+        completion: @escaping Completion<SubscriberRecord>
+    ) {
         guard let record = record(subscriber) else { return completion(.failure(.notFound)) }
         guard !record.isRevoked else { return completion(.failure(.revoked)) }
-        replace(with: record, at: point, completion: completion)
+        replace(with: record, at: point, sequence: sequence, completion: completion)
     }
 
     /// Deletes a subscriber, and completes with what it was. The owner of its bus may learn it later.
@@ -146,7 +177,7 @@ package final class SubscriberCatalog {
     /// Asks the owner how far behind a subscriber is. If the owner does not answer, the status has what it has told last.
     package func status(of subscriber: SubscriberARN, completion: @escaping Completion<SubscriberStatus>) {
         guard let pump = pumps[subscriber] else { return completion(.failure(.notFound)) }
-        pump.report { [pumps] in
+        pump.reader.report { [pumps] in
             completion(pumps.host.isServing ? .success(pumps.status(of: pump)) : .failure(.busy))
         }
     }
@@ -178,6 +209,7 @@ package final class SubscriberCatalog {
     private func replace(
         with wanted: SubscriberRecord,
         at point: StartingPoint?,
+        sequence: UInt64? = nil,
         by caller: KeyUser? = nil,
         completion: @escaping Completion<SubscriberRecord>
     ) {
@@ -192,12 +224,17 @@ package final class SubscriberCatalog {
         }
         guard needsOwner else { return store(wanted, completion: finish) }
         pump.hold { [self] in
-            ask(needsPolicy ? .attach(wanted.attachment, .position(pump.safePosition)) : nil, wanted, finish) {
+            ask(needsPolicy ? .attach(wanted.attachment, .position(pump.reader.safePosition)) : nil, wanted, finish) {
                 attached in
                 if let error = self.denial(of: caller, on: wanted.bus, by: attached) { return finish(.failure(error)) }
                 self.ask(point.map(FeedRequest.seek), wanted, finish) { status in
                     var wanted: SubscriberRecord = wanted
-                    if let status { wanted.run = wanted.run.next(at: status, now: self.router.clock.wall) }
+                    let number: Int = wanted.run.nextNumber(at: self.router.clock.wall)
+                    do throws(SubscriberError) {
+                        if let status { wanted.run = try SubscriberRun(number: number, at: status, sequence: sequence) }
+                    } catch {
+                        return finish(.failure(error))
+                    }
                     self.store(wanted, completion: finish)
                 }
             }

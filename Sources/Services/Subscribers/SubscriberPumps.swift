@@ -3,6 +3,7 @@ import Delivery
 import EventModel
 import Metrics
 import PeerProtocol
+import Queues
 import RetainedModel
 import Router
 import SansIO
@@ -14,6 +15,8 @@ final class SubscriberPumps: DurableService {
     private static let reviewInterval: Duration = .seconds(15)
     /// How often a subscriber that does not read asks for its lag.
     private static let askingInterval: Duration = .seconds(120)
+    /// The same for a pull queue, whose lag is its number of messages.
+    private static let pullAskingInterval: Duration = .seconds(30)
     /// How long a wait lasts before it is a failure.
     private static let grace: Duration = .seconds(10)
     /// For how many subscribers, and how long, their buses are asked about one event. Each searches its log.
@@ -27,16 +30,18 @@ final class SubscriberPumps: DurableService {
     private var pumps: [ResourceKey: SubscriberPump] = [:]
     /// The pumps of deleted subscribers, until their attempts have ended.
     private var ending: [SubscriberARN: SubscriberPump] = [:]
+    /// The subscribers of each queue.
+    private var queueTargets: [QueueKey: [ResourceKey]] = [:]
     private var isReviewScheduled: Bool = false
 
     init(_ table: ResourceTable<SubscriberRecord>, host: PumpHost) {
         (self.table, self.host, positions) = (table, host, PositionRows(host.store))
         table.onChange = { [weak self] in self?.follow($0) }
         positions.current = { [weak self] in self?.pumps(of: $0).map { ($0.record.arn, $0.progress) } ?? [] }
-        host.onGap = { [weak host] pump, gap in
+        host.onGap = { [weak host] record, gap in
             let lost: UInt64 = UInt64(gap.sequences.count)
-            host?.router.context.observer?.noteTrouble(ofSubscriber: pump.record.revision(key: 0), lost: lost)
-            let fields: [String: String] = ["subscriber": pump.record.arn.description, "events": "\(lost)"]
+            host?.router.context.observer?.noteTrouble(ofSubscriber: record.revision(key: 0), lost: lost)
+            let fields: [String: String] = ["subscriber": record.arn.description, "events": "\(lost)"]
             host?.router.warn("a retained bus has deleted events that a subscriber had not read", fields)
         }
         host.router.context.subscribers.standing = { [weak self] arn in
@@ -53,7 +58,10 @@ final class SubscriberPumps: DurableService {
             measure(into: sample, then: then)
         }
         host.router.context.subscribers.position = { [weak host] attempts in
-            attempts.first.flatMap { host?.readers[$0.ref.target]?.pump?.row(after: attempts.map { $0.ref.event }) }
+            attempts.first.flatMap { host?.readers[$0.ref.target]?.outlet?.row(after: attempts.map { $0.ref.event }) }
+        }
+        host.router.queues.makeView = { [weak self] queue in
+            self?.host.isServing == true ? self?.oldest(withQueue: queue.queue.key)?.bind(to: queue) : nil
         }
     }
 
@@ -63,6 +71,13 @@ final class SubscriberPumps: DurableService {
 
     func isEnding(_ subscriber: SubscriberARN) -> Bool { ending[subscriber]?.isAtRest == false }
 
+    /// Of the subscribers that send to a queue, the one that was created first.
+    func oldest(withQueue queue: QueueKey) -> SubscriberPump? {
+        queueTargets[queue]?.compactMap { pumps[$0] }.min {
+            ($0.record.createdAt, $0.record.arn.id) < ($1.record.createdAt, $1.record.arn.id)
+        }
+    }
+
     private func pumps(of account: AccountID) -> [SubscriberPump] { table.keys(of: account).compactMap { pumps[$0] } }
 
     private func follow(_ key: ResourceKey) {
@@ -70,15 +85,20 @@ final class SubscriberPumps: DurableService {
         if let pump = pumps[key] {
             if let record, record.arn == pump.record.arn { return pump.update(record) }
             pumps[key] = nil
+            if let queue = pump.targetQueue {
+                queueTargets[queue]?.removeAll { $0 == key }
+                if queueTargets[queue]?.isEmpty == true { queueTargets[queue] = nil }
+            }
             host.router.context.subscribers.existing.remove(pump.record.rule)
             pump.close()
             // Its retries become letters without waiting for their backoff.
             if host.isActive(key.account) { host.driver.retryNow(pump.revisions.all) }
-            if !pump.isAtRest { ending[pump.record.arn] = pump }
+            if !pump.isAtRest || pump.pull != nil { ending[pump.record.arn] = pump }
         }
         guard let record else { return }
         let pump: SubscriberPump = SubscriberPump(record, progress: positions.take(record.arn), host: host)
         pumps[key] = pump
+        if let queue = pump.targetQueue { queueTargets[queue, default: []].append(key) }
         host.router.context.subscribers.existing.insert(record.rule)
         guard host.isActive(key.account) else { return }
         pump.poke()
@@ -102,7 +122,27 @@ final class SubscriberPumps: DurableService {
             isReplaying: !progress.hasEnded && progress.position.epoch == record.run.head.epoch
                 && progress.position.next < record.run.head.next,
             retrying: pump.revisions.all.reduce(0) { $0 + host.driver.retries(of: $1) },
-            gaps: progress.gaps
+            gaps: progress.gaps,
+            head: feed == nil ? nil : pump.owner.head,
+            queue: queue(of: pump)
+        )
+    }
+
+    private func queue(of pump: SubscriberPump) -> SubscriberQueue? {
+        let queues: QueueDriver = host.router.queues
+        guard let key = pump.targetQueue, let rows = queues.size(of: key)?.count, let idle = queues.idleTime(of: key)
+        else { return nil }
+        let backlog: ViewBacklog? = pump.pull?.backlog
+        let messages: UInt64 = rows + (backlog.map { $0.waiting + $0.received } ?? 0)
+        let oldest: Duration? = messages == 0 ? nil : queues.ageOfOldestMessage(in: key).map { .seconds($0) }
+        let isLeft: Bool = min(idle, oldest ?? .zero) >= SubscriberQueue.patience
+        return SubscriberQueue(
+            arn: pump.record.targetARN,
+            isPull: queues.queue(key)?.attributes.isPull == true,
+            messages: messages,
+            oldest: oldest,
+            idle: idle,
+            isUnattended: isLeft && pump.record.isRunning && (rows > 0 || pump.pull?.hasKnownEvent == true)
         )
     }
 
@@ -112,7 +152,8 @@ final class SubscriberPumps: DurableService {
         if !pump.record.isRunning { return .stopped }
         if !host.isActive(pump.account) { return .accountPaused }
         if let refusal = pump.owner.refusal { return .owner(refusal) }
-        return pump.isFull ? .accountFull : pump.outage?.failure.map(SubscriberStatus.Wait.target)
+        if pump.pull?.isWaitingForStorage ?? pump.push.isFull { return .accountFull }
+        return (pump.pull?.obstacle ?? pump.push.outage?.failure).map(SubscriberStatus.Wait.target)
     }
 
     private func hold(of pump: SubscriberPump) -> SubscriberHold? {
@@ -137,7 +178,8 @@ final class SubscriberPumps: DurableService {
         let behind: [SubscriberPump] = accounts.flatMap { pumps(of: $0) }.filter { pump in
             let wait: SubscriberStatus.Wait? = wait(of: pump)
             guard wait != .revoked, wait != .ended else { return false }
-            return wait != nil || pump.outage != nil || pump.progress.position.next < pump.owner.head
+            return wait != nil || pump.pull != nil || pump.push.outage != nil
+                || pump.progress.position.next < pump.owner.head
         }
         var found: PendingEvent = PendingEvent()
         let wanted: [SubscriberPump] = behind.filter { isWanted($0.record.arn) }
@@ -173,6 +215,7 @@ final class SubscriberPumps: DurableService {
             isRunning: pump.record.isRunning,
             lag: status.lagEvents ?? 0
         )
+        standing.queue = status.queue
         standing.obstacle = obstacle(of: pump, status.wait)
         standing.brokenFields = status.wait == .revoked ? [] : status.feed?.brokenFields
         if status.wait != .revoked, standing.lag > 0, let expiry = status.feed?.expiry,
@@ -202,8 +245,10 @@ final class SubscriberPumps: DurableService {
                 let isLasting: Bool = pump.owner.refusedSince.map { host.clock.now - $0 >= Self.grace } ?? false
                 return isLasting ? failure("CONNECTION_FAILURE", refusal.message) : nil
             }
+        case .target(let failure) where pump.pull != nil: return failure
         case .target, nil:
-            guard let outage = pump.outage, outage.failure?.isOwn != false, host.clock.now - outage.since >= Self.grace
+            guard let outage = pump.push.outage, outage.failure?.isOwn != false,
+                host.clock.now - outage.since >= Self.grace
             else { return nil }
             return pump.revisions.current.flatMap { host.router.targets.obstacle(to: $0, reported: outage.failure) }
         }
@@ -229,7 +274,7 @@ final class SubscriberPumps: DurableService {
 
     private func reviewAll() {
         guard host.isServing else { return }
-        ending = ending.filter { !$0.value.isAtRest }
+        ending = ending.filter { !$0.value.isAtRest || $0.value.pull != nil }
         let all: [SubscriberPump] = Set(pumps.keys.map { $0.account }).sorted().flatMap { pumps(of: $0) }
         host.clock.inPieces(all[...], for: .node, of: 256, pause: .milliseconds(50)) { [weak self] in
             self?.review($0)
@@ -244,7 +289,9 @@ final class SubscriberPumps: DurableService {
         guard host.isActive(pump.account) else { return }
         let status: SubscriberStatus = status(of: pump)
         let standing: SubscriberStanding = standing(of: pump, status)
-        if standing.isRunning && standing.obstacle != nil || standing.expiry != nil {
+        if standing.isRunning && standing.obstacle != nil || standing.expiry != nil
+            || status.queue?.isUnattended == true
+        {
             host.router.context.observer?.noteTrouble(ofSubscriber: pump.record.revision(key: 0), lost: 0)
         }
         guard !pump.record.isRevoked else { return }
@@ -252,12 +299,17 @@ final class SubscriberPumps: DurableService {
         if standing.isRunning, let lag = status.lag, lag > .zero {
             host.tally(of: pump.record).add(.subscriberBacklogAge, Int(lag.milliseconds))
         }
-        let isStale: Bool =
-            (status.wait != nil || status.lagEvents != 0) && host.clock.now - pump.owner.heardAt >= Self.askingInterval
+        pump.pull?.review(isInDoubt: status.queue.map { $0.idle >= SubscriberQueue.patience / 2 } ?? false)
+        let reader: FeedReader = pump.reader
+        let mayLag: Bool = status.wait != nil || status.lagEvents != 0 || pump.pull != nil && !reader.isReading
+        let interval: Duration = pump.pull == nil ? Self.askingInterval : Self.pullAskingInterval
+        let isStale: Bool = mayLag && host.clock.now - pump.owner.heardAt >= interval
         let hasNews: Bool =
-            pump.owner.isStatusEarly && pump.owner.refusal == nil || pump.owner.reported != pump.heldPosition
-        guard pump.isUnsaved || pump.owner.isAttached && (isStale || hasNews) else { return noteContract(of: pump) }
-        pump.report { [weak self] in self?.noteContract(of: pump) }
+            pump.owner.isStatusEarly && pump.owner.refusal == nil || pump.owner.reported != reader.heldPosition
+        guard reader.position.isUnsaved || reader.isAttached && (isStale || hasNews) else {
+            return noteContract(of: pump)
+        }
+        reader.report { [weak self] in self?.noteContract(of: pump) }
     }
 
     private func noteContract(of pump: SubscriberPump) {

@@ -35,6 +35,9 @@ struct MemoryGroups {
     /// The messages that a receive takes when no group is ready.
     var nextReturned: [MessageKey]? { returned.first(1).first?.value }
 
+    /// Whether an ordered group has messages.
+    func isOccupied(_ group: UInt64) -> Bool { groups[group].map { !$0.isEmpty || $0.delayed > 0 } ?? false }
+
     func first(of group: UInt64) -> MessageKey? { groups[group]?.waiting.firstKey }
 
     /// When the last delayed message of an ordered group becomes visible; nil when none is delayed.

@@ -424,6 +424,12 @@ public final class MemoryStore: StorePort {
         run(.durable, completion) { () throws(StoreError) in state.remember(messages, queue) }
     }
 
+    /// Finds the groups that have messages.
+    public func occupiedGroups(queue: UInt64, among groups: [UInt64], completion: @escaping StoreCompletion<[UInt64]>) {
+        run(.lazy, completion) { () throws(StoreError) in groups.filter { state.groups[queue]?.isOccupied($0) == true }
+        }
+    }
+
     /// Counts a queue's messages.
     public func counts(queue: UInt64, now: Timestamp, completion: @escaping StoreCompletion<QueueCounts>) {
         run(.lazy, completion) { () throws(StoreError) in state.counts(queue, now: now) }

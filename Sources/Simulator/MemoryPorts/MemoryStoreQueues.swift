@@ -66,7 +66,7 @@ extension MemoryStoreState {
         }
         var receipt = receiving.receipt
         if receipt.messages.count < limit {
-            receipt.nextVisibleAt = receiving.hasMovedMuch ? now : queues[queue]?.earliestTime(after: .ready)
+            receipt.nextVisibleAt = receiving.endsEarly ? now : queues[queue]?.earliestTime(after: .ready)
         }
         return receipt
     }
@@ -123,6 +123,7 @@ extension MemoryStoreState {
         }
         if row.firstReceivedAt == nil { message.earlierReceipts = row.receiveCount }
         if row.group != nil { receiving.hasGroups = true }
+        receiving.takenBytes += message.content.plaintextCount
         message.receiveCount &+= 1
         message.firstReceivedAt = message.firstReceivedAt ?? receiving.now
         message.visibleAt = receiving.hiddenUntil
@@ -289,10 +290,11 @@ private struct MemoryReceiving {
     let redrive: QueueRedrive?
     var receipt = QueueReceipt(messages: [])
     var movedBytes = 0
+    var takenBytes: Int = 0
     var hasGroups: Bool = false
 
-    var hasMovedMuch: Bool { movedBytes >= QueueRedrive.bytesPerReceive }
-    var isOpen: Bool { receipt.messages.count < limit && !hasMovedMuch }
+    var endsEarly: Bool { movedBytes >= QueueRedrive.bytesPerReceive || receipt.isLarge(with: takenBytes) }
+    var isOpen: Bool { receipt.messages.count < limit && !endsEarly }
 }
 
 extension Timestamp {

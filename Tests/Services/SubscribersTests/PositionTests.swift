@@ -59,13 +59,13 @@ import Testing
         scene.wait(0.1)
         scene.node.store.onSend = { [unowned scene] _ in
             let pumps = scene.subscribers.pumps
-            if let pump = pumps[arn] { pumps.host.save(pump, within: .zero) }
+            pumps[arn]?.reader.position.save(within: .zero)
             pumps.host.saveNow()
         }
         try scene.publish(1)
         scene.wait(0.1)
         scene.node.store.onSend = nil
-        #expect(scene.subscribers.pumps[arn]?.saved.position.next == 2)
+        #expect(scene.subscribers.pumps[arn]?.reader.position.saved.position.next == 2)
         scene.node.store.synchronise()
         scene.node.restart()
         scene.wait(2)
@@ -83,7 +83,7 @@ import Testing
         scene.node.store.faults.stalledConfiguration = PositionRows.prefix
         try scene.publish(300, groups: 3, padding: 4_000)
         scene.wait(30)
-        #expect(try scene.parked() == 300 && scene.subscribers.pumps[arn]?.saved.position.next == 1)
+        #expect(try scene.parked() == 300 && scene.subscribers.pumps[arn]?.reader.position.saved.position.next == 1)
         scene.node.store.synchronise()
         scene.node.restart()
         scene.node.store.faults.stalledConfiguration = nil

@@ -31,6 +31,7 @@ private final class ScriptedFeed: BusFeed {
 
     func read(_ read: FeedRead, completion: @escaping FeedCompletion<FeedPage>) { pending = (read, completion) }
     func cancelRead(on link: FeedLink) { pending = nil }
+    func mayStillUse(_ page: FeedPage, readAt: Timestamp, on link: FeedLink) -> Bool { true }
 
     func answer(_ result: Result<FeedPage, FeedRefusal>) throws {
         let completion = try #require(pending).completion
@@ -90,6 +91,6 @@ private final class ScriptedFeed: BusFeed {
         #expect(feed.requests.last == .attach(pump.record.attachment, .position(position)) && feed.from == position)
         try feed.answer(3...4, epoch: 1)
         #expect(scene.script.delivered == [1, 2, 3, 4, 5, 103, 104] && feed.from == BusPosition(epoch: 1, next: 5))
-        #expect(pump.safePosition == BusPosition(epoch: 1, next: 5))
+        #expect(pump.reader.safePosition == BusPosition(epoch: 1, next: 5))
     }
 }

@@ -13,18 +13,20 @@ struct QueueReceiving {
     let redrive: QueueRedrive?
     var receipt = QueueReceipt(messages: [])
     var movedBytes = 0
+    var takenBytes: Int = 0
     /// Whether hidden messages whose time has come return to their places first.
     var returnsDue: Bool = true
     /// Whether it has taken a message with a group.
     var hasGroups: Bool = false
 
-    /// Whether the receive has moved as much to the dead-letter queue as it may.
-    var hasMovedMuch: Bool {
+    /// Whether the receive has taken as much as it may, or has moved as much to the dead-letter queue.
+    var endsEarly: Bool {
         receipt.redriven.count >= Self.redriveLimit || movedBytes >= QueueRedrive.bytesPerReceive
+            || receipt.isLarge(with: takenBytes)
     }
 
     /// Whether the receive may take another message.
-    var isOpen: Bool { receipt.messages.count < limit && !hasMovedMuch }
+    var isOpen: Bool { receipt.messages.count < limit && !endsEarly }
 }
 
 /// Receiving as rows.
@@ -92,7 +94,7 @@ extension RocksEngine {
         // All rows before the position of the walk were received or moved.
         queues.advance(queue, firstReady: walk.firstReady)
         if receiving.receipt.messages.count < receiving.limit {
-            let waiting = receiving.hasMovedMuch ? now : try nextVisible(receiving)
+            let waiting = receiving.endsEarly ? now : try nextVisible(receiving)
             let hidden = receiving.receipt.messages.isEmpty ? nil : receiving.hiddenUntil
             receiving.receipt.nextVisibleAt = [waiting, hidden].compactMap { $0 }.min()
         }
@@ -103,7 +105,8 @@ extension RocksEngine {
     /// and in a cell one commit. Returns false, and changes nothing, if the unwritten rows could affect the result.
     private func fillFromLine(_ receiving: inout QueueReceiving) throws(StoreError) -> Bool {
         let (queue, state) = (receiving.queue, queues[receiving.queue])
-        guard receiving.receipt.messages.isEmpty, state.count >= receiving.limit, state.firstReady == nil,
+        guard receiving.receipt.messages.isEmpty, receiving.limit <= 10, state.count >= receiving.limit,
+            state.firstReady == nil,
             state.firstHidden.time > receiving.now.ordered,
             state.removed < Self.removedPerPass, !groups.isUsed(queue), receiving.redrive?.maxReceiveCount != 0
         else { return false }
@@ -287,6 +290,7 @@ extension RocksEngine {
         changed.firstReceivedAt = firstReceivedAt
         try unfile(message, row)
         try file(message, changed)
+        receiving.takenBytes += content.plaintextCount
         receiving.receipt.messages.append(
             ReceivedMessage(
                 key: message.key,

@@ -17,6 +17,20 @@ extension RocksEngine {
         return row ?? GroupRow()
     }
 
+    /// It keeps no group in memory, because most of those that it is asked about never get a message.
+    func occupiedGroups(of queue: UInt64, among numbers: [UInt64]) throws(StoreError) -> [UInt64] {
+        guard groups.isUsed(queue) else { return [] }
+        try flush(before: .queue(queue))
+        var occupied: [UInt64] = []
+        for number in numbers {
+            let isKept: Bool? = try database.read(.message, GroupKeys.group(queue, number)) {
+                GroupRow($0)?.isKept == true
+            }
+            if isKept == true { occupied.append(number) }
+        }
+        return occupied
+    }
+
     /// When a new message becomes visible. In an ordered group, it stays behind delayed messages, which may have
     /// a longer delay.
     func visibleAt(_ message: QueueMessage, in queue: UInt64) throws(StoreError) -> Timestamp {

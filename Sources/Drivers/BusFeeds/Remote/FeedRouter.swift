@@ -7,6 +7,9 @@ import SansIO
 
 /// Leads subscribers to their buses, in this cell or another.
 package final class FeedRouter: BusFeed {
+    /// For how long a page of another cell stands for its owner's permission. With its way here, that is at most five seconds.
+    private static let pageLifetime: Duration = .seconds(4)
+
     private let context: RouterContext
     private let local: LocalReads
     private let server: FeedServer
@@ -76,6 +79,11 @@ package final class FeedRouter: BusFeed {
     package func cancelRead(on link: FeedLink) {
         local.cancelRead(on: link, for: self)
         sessions[link.bus.account]?.cancelRead(on: link)
+    }
+
+    package func mayStillUse(_ page: FeedPage, readAt: Timestamp, on link: FeedLink) -> Bool {
+        guard forwarder(to: link.bus.account) != nil else { return local.feed.mayHandOver(page, on: link) }
+        return context.clock.now - readAt < Self.pageLifetime
     }
 
     private func forwarder(to owner: AccountID) -> PeerForwarder? { context.isRemote(owner) ? context.forwarder : nil }

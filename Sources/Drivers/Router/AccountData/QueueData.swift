@@ -23,6 +23,10 @@ final class QueueData: DurableService {
     func accountChanged(_ account: AccountID) { context.queues.pause(context.catalog.state.paused) }
     func inventory(of account: AccountID) -> [String: Int] { ["queues": context.queues.count(of: account)] }
 
+    func minimumFormat(of account: AccountID) -> UInt8 {
+        context.queues.hasPullQueue(of: account) ? StoreMark.formatWithPulling : 0
+    }
+
     func quiesce(_ account: AccountID) -> () -> AccountActivity {
         var hasChanges = true
         context.queues.afterChanges(of: account) { hasChanges = false }

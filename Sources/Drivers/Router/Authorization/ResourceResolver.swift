@@ -96,6 +96,7 @@ public struct ResourceResolver {
         ARN(text).flatMap { QueueKey($0) }.flatMap(context.queues.queue).map { Resolved($0) }
     }
 
+    func isPullQueue(_ key: QueueKey) -> Bool { context.queues.queue(key)?.attributes.isPull == true }
 }
 
 /// ARNs of any kind, for explanations and for the values of condition keys.

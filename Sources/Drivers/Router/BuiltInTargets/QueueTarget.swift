@@ -20,7 +20,7 @@ final class QueueTarget: TargetKind {
     private let form: QueueMessageForm
     private let kind: OpenQueue.MessageKind
     let key: QueueKey?
-    private var arn: String { target.revision.target.arn }
+    var arn: String { target.revision.target.arn }
 
     init(_ target: RuleTarget, host: any TargetHost, backend queues: QueueDriver) {
         self.target = target
@@ -64,8 +64,9 @@ final class QueueTarget: TargetKind {
         return needed
     }
 
-    private func open() -> Result<OpenQueue, QueueRefusal<DeliveryFailure>> {
-        entrance.open(key, for: TargetWriter(target: target, isDeadLetter: false, authorizer: host.authorizer))
+    func open() -> Result<OpenQueue, QueueRefusal<DeliveryFailure>> {
+        let writer = TargetWriter(target: target, isDeadLetter: false, authorizer: host.authorizer)
+        return entrance.open(key, for: writer, asSubscriber: target.subscriber?.subscriber)
     }
 
     /// Renders the payloads and puts them into the queue with one write.

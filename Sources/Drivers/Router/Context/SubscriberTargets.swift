@@ -54,6 +54,33 @@ package struct SubscriberStanding {
     package var expiry: Timestamp?
     /// Nil until the owner of the bus has answered.
     package var brokenFields: [BrokenField]?
+    /// Nil unless its target is a queue of this cell.
+    package var queue: SubscriberQueue?
 
     package init(isRunning: Bool, lag: UInt64) { (self.isRunning, self.lag) = (isRunning, lag) }
+}
+
+/// What waits for the consumers of a subscriber's queue.
+package struct SubscriberQueue: Equatable {
+    /// How long messages wait without any receive before their queue counts as unattended.
+    package static let patience: Duration = .seconds(15 * 60)
+
+    package var arn: String
+    package var isPull: Bool
+    /// Waiting and received ones. For a pull queue, they include the lag.
+    package var messages: UInt64
+    /// The age of the oldest one; nil if there is none, or if it is not known.
+    package var oldest: Duration?
+    /// For how long no consumer has asked for messages, at most since this node got the queue.
+    package var idle: Duration
+    package var isUnattended: Bool
+
+    package init(arn: String, isPull: Bool, messages: UInt64, oldest: Duration?, idle: Duration, isUnattended: Bool) {
+        self.arn = arn
+        self.isPull = isPull
+        self.messages = messages
+        self.oldest = oldest
+        self.idle = idle
+        self.isUnattended = isUnattended
+    }
 }

@@ -40,38 +40,24 @@ final class SubscriberDispatch {
     func start(_ attempts: [DeliveryAttempt]) {
         let documents: [RetainedDocument?] = attempts.map { RetainedDocument(stored: $0.event) }
         dispatcher.context.history?.note(read: attempts, documents, by: form.subscriber, from: form.bus)
-        guard case .success(let expressions) = form.expressions, expressions.jobCount > 0 else {
-            return send(attempts, documents, outcomes: [], each: 0)
-        }
-        let jobs: [ExpressionJob] = documents.flatMap { $0.map(expressions.jobs(for:)) ?? [] }
-        let key: UInt64 = kind.target.revision.target.key
-        dispatcher.context.expressions.evaluate(jobs, of: kind.target.account, target: key) { [self] outcomes in
-            guard dispatcher.mayStillAttempt(at: kind) else {
+        form.records(of: documents, for: kind.target, in: dispatcher.context) { [self] records in
+            guard !form.hasExpressions || dispatcher.mayStillAttempt(at: kind) else {
                 return report(.all(attempts.count, .failed(ExpressionRunner.postponed)))
             }
-            send(attempts, documents, outcomes: outcomes[...], each: expressions.jobCount)
+            send(attempts, records)
         }
     }
 
-    /// `outcomes` has so many elements for `each` document.
-    private func send(
-        _ attempts: [DeliveryAttempt],
-        _ documents: [RetainedDocument?],
-        outcomes: ArraySlice<ExpressionJob.Outcome>,
-        each: Int
-    ) {
-        var rest: ArraySlice<ExpressionJob.Outcome> = outcomes
+    private func send(_ attempts: [DeliveryAttempt], _ records: [Result<SubscribedRecord, DeliveryFailure>]) {
+        let hasExpressions: Bool = form.hasExpressions
         var items: [Item] = []
         items.reserveCapacity(attempts.count)
         var failed: [DeliveryResult] = []
         for (index, attempt) in attempts.enumerated() {
             do throws(DeliveryFailure) {
-                guard let document = documents[index] else { throw .unreadable }
-                let own: ArraySlice<ExpressionJob.Outcome> = rest.prefix(each)
-                rest = rest.dropFirst(each)
-                let record: SubscribedRecord = try form.record(of: document, own)
+                let record: SubscribedRecord = try records[index].get()
                 let usual: Int = kind.target.usualResultBytes
-                if each > 0 { kind.target.usualResultBytes = max(record.body.count, usual - usual / 64) }
+                if hasExpressions { kind.target.usualResultBytes = max(record.body.count, usual - usual / 64) }
                 let sent: DeliveryAttempt = form.forwardsEnvelopes ? try forwarding(attempt, record) : attempt
                 items.append(Item(index: index, attempt: sent, record: record, isAlone: attempt.attempts > 0))
             } catch {
@@ -229,5 +215,35 @@ final class SubscriberDispatch {
             return false
         }
         return batches.map { $0.items }
+    }
+}
+
+extension SubscriberForm {
+    fileprivate var hasExpressions: Bool {
+        if case .success(let expressions) = expressions { expressions.jobCount > 0 } else { false }
+    }
+
+    /// Evaluates the expressions for some events, and completes with what the target gets of each.
+    func records(
+        of documents: [RetainedDocument?],
+        for target: RuleTarget,
+        in context: RouterContext,
+        completion: @escaping ([Result<SubscribedRecord, DeliveryFailure>]) -> Void
+    ) {
+        func finish(_ outcomes: [ExpressionJob.Outcome], each: Int) {
+            var rest: ArraySlice<ExpressionJob.Outcome> = outcomes[...]
+            let records: [Result<SubscribedRecord, DeliveryFailure>] = documents.map { document in
+                guard let document else { return .failure(.unreadable) }
+                let own: ArraySlice<ExpressionJob.Outcome> = rest.prefix(each)
+                rest = rest.dropFirst(each)
+                return Result { () throws(DeliveryFailure) in try record(of: document, own) }
+            }
+            completion(records)
+        }
+        guard case .success(let expressions) = expressions, expressions.jobCount > 0 else { return finish([], each: 0) }
+        let jobs: [ExpressionJob] = documents.flatMap { $0.map(expressions.jobs(for:)) ?? [] }
+        context.expressions.evaluate(jobs, of: target.account, target: target.revision.target.key) {
+            finish($0, each: expressions.jobCount)
+        }
     }
 }

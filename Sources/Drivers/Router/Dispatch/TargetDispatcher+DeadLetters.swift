@@ -96,6 +96,7 @@ extension TargetDispatcher {
             case .failure(.missing): return "the dead-letter queue \(queue) of the target does not exist: create it"
             case .failure(.denied(let failure)): reason = failure.message.withoutQuotes
             case .failure(.key(let fault)): reason = fault.detail
+            case .failure(.pull(let text)): reason = text
             }
         }
         return reason.map { "its dead-letter queue would refuse the event if it failed again: \($0)" }

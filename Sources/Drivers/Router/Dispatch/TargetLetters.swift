@@ -94,6 +94,7 @@ struct TargetLetters: LetterWriter {
             }
             refusal = .forNow(notice)
         case .failure(.missing): refusal = missingQueue
+        case .failure(.pull(let text)): refusal = LetterRefusal(text, isFinal: true)
         case .failure(.denied(let failure)):
             let isFinal: Bool = !dispatcher.isInDoubt(key) && !failure.isUndecided
             refusal = LetterRefusal(failure.message.withoutQuotes, isFinal: isFinal)

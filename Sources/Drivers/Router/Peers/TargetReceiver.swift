@@ -189,7 +189,7 @@ final class TargetReceiver {
             case .success(let opened): destination.queue = opened
             // The inbox has just resolved the queue, and would tell the sender.
             case .failure(.missing): break
-            case .failure(.denied(let text)): denial = text
+            case .failure(.denied(let text)), .failure(.pull(let text)): denial = text
             case .failure(.key(let fault)): destination.refusal = PeerVerdict(fault)
             }
             if denial == nil { destination.key = RemoteQueueKey.text(of: queue, in: context.keys) }

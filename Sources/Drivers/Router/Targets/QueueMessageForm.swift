@@ -94,6 +94,7 @@ extension DeliveryFailure {
         case .missing: self = .missingQueue(queue)
         case .denied(let failure): self = failure
         case .key(let fault): self.init(fault)
+        case .pull(let text): self = .permanent("NO_PERMISSIONS", text)
         }
     }
 }

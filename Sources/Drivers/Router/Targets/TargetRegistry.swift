@@ -1,6 +1,7 @@
 import Accounting
 import Authorization
 import EventModel
+import Queues
 import SansIO
 
 /// The target kinds of a router. An ARN belongs to the first kind that covers it.
@@ -103,6 +104,7 @@ package final class TargetRegistry {
             throw .invalid("Parameter \(request.arn) is not valid. Reason: \(gap)")
         }
         try entry.kind.check(request)
+        if request.subscribed == nil { try refusePullQueue(request.arn, of: request.bus.account) }
         guard let letters = request.definition["DeadLetterConfig"]?.object?["Arn"]?.string else { return }
         guard let arn = ARN.ofResource(letters), arn.service == "sqs", AccountID(arn.account) != nil,
             arn.region == request.bus.region,
@@ -113,6 +115,15 @@ package final class TargetRegistry {
                     + "It must be the Arn of a standard SQS queue in the rule's region: \(letters)."
             )
         }
+        try refusePullQueue(arn, of: request.bus.account)
+    }
+
+    /// A sender learns of another account's pull queue only when a delivery has passed the queue's policy.
+    func refusePullQueue(_ arn: ARN, of account: AccountID) throws(TargetFault) {
+        guard let key = QueueKey(arn), key.account == account, host.resources.isPullQueue(key) else {
+            return
+        }
+        throw .invalid("Parameter \(arn) is not valid. Reason: \(key.pullRefusal)")
     }
 
 }

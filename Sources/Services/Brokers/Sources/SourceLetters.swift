@@ -71,6 +71,7 @@ struct SourceLetters {
         return ports.context.queueEntrance.open(queue, for: writer).mapError { refusal in
             switch refusal {
             case .missing: return .refused("The dead-letter queue \(queue.name) does not exist")
+            case .pull: return .refused("The dead-letter queue \(queue.name) is a pull queue")
             case .denied(let text):
                 guard let guardrail = GuardrailRefusal.denier(in: text) else {
                     return .refused("The policy of the dead-letter queue \(queue.name) denies the source")

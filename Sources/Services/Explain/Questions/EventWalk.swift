@@ -268,6 +268,7 @@ struct EventWalk {
         let (isWaiting, reason): (Bool, String)
         switch router.context.openDeadLetterQueue(of: target) {
         case .success: return WalkStep(.deadLetterQueue, text, .kept)
+        case .failure(.pull(let refusal)): return WalkStep(.deadLetterQueue, text, .lost, reasons: [refusal])
         case .failure(.missing): (isWaiting, reason) = (false, "the dead-letter queue does not exist")
         case .failure(.denied(let failure)): (isWaiting, reason) = (failure.isUndecided, failure.message.withoutQuotes)
         case .failure(.key(let fault)): (isWaiting, reason) = (!fault.isFinal, fault.detail)

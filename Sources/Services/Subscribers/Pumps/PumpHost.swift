@@ -25,14 +25,15 @@ final class PumpHost {
     /// While the node drains, nothing is read, so that the attempts under way are the last ones.
     var isDraining: Bool = false
     var onRevoked: (SubscriberARN) -> Void = { _ in }
-    var onGap: (SubscriberPump, FeedGap) -> Void = { _, _ in }
-    /// The pumps by the key of the target revision that they use.
+    var onGap: (SubscriberRecord, FeedGap) -> Void = { _, _ in }
+    weak var catalog: SubscriberCatalog?
+    /// The outlets by the key of the target revision that they use.
     var readers: [UInt64: Weak] = [:]
-    private var unsaved: [(pump: SubscriberPump, then: (() -> Void)?)] = []
+    private var unsaved: [StoredPosition] = []
     private var timer: (token: TimerToken, due: Timestamp)?
 
     struct Weak {
-        weak var pump: SubscriberPump?
+        weak var outlet: PushOutlet?
     }
 
     init(_ router: EventRouter, feed: any BusFeed) {
@@ -49,10 +50,9 @@ final class PumpHost {
 
     func isActive(_ account: AccountID) -> Bool { isServing && !router.context.isPaused(account) }
 
-    /// Writes the position of a pump within some time, if it has changed. `then` is called also if that fails.
-    func save(_ pump: SubscriberPump, within delay: Duration, then: (() -> Void)? = nil) {
-        if !pump.isListed || then != nil { unsaved.append((pump, then)) }
-        pump.isListed = true
+    /// Lists a position, unless it is nil, and writes all listed ones within some time.
+    func save(_ position: StoredPosition?, within delay: Duration) {
+        if let position { unsaved.append(position) }
         let due: Timestamp = clock.now + delay
         if let timer {
             guard due < timer.due else { return }
@@ -62,32 +62,30 @@ final class PumpHost {
     }
 
     func saveNow() {
-        if let timer { clock.cancel(timer.token) }
-        let all = unsaved
-        (timer, unsaved) = (nil, [])
+        if let timer = timer.take() { clock.cancel(timer.token) }
+        let all: [StoredPosition] = unsaved
+        unsaved = []
         for start in stride(from: 0, to: all.count, by: Self.rowsPerWrite) {
-            let part = all[start...].prefix(Self.rowsPerWrite)
-            var written: [(pump: SubscriberPump, progress: Progress)] = []
-            for (pump, _) in part where pump.isListed {
-                pump.isListed = false
-                if isServing, let progress = pump.beginSaving() { written.append((pump, progress)) }
-            }
-            let changes: [ConfigurationChange] = written.map {
-                PositionRows.change(key: PositionRows.key(of: $0.pump.record.arn), to: $0.progress)
-            }
-            guard !changes.isEmpty else {
-                for item in part { item.then?() }
-                continue
-            }
-            store.configure(changes) { [self, written] result in
-                var isSaved: Bool = true
-                if case .failure(let error) = result {
-                    isSaved = false
-                    if isServing { router.notice(.storeFailed(error)) }
+            var unchanged: [() -> Void] = []
+            let savings: [(position: StoredPosition, saving: StoredPosition.Saving)] =
+                all[start...].prefix(Self.rowsPerWrite).compactMap { position in
+                    position.beginSaving(else: &unchanged).map { (position, $0) }
                 }
-                for (pump, progress) in written { pump.endSaving(progress, isSaved: isSaved) }
-                for item in part { item.then?() }
+            if !savings.isEmpty { write(savings) }
+            for action in unchanged { action() }
+        }
+    }
+
+    private func write(_ savings: [(position: StoredPosition, saving: StoredPosition.Saving)]) {
+        store.configure(savings.map { $0.saving.change }) { [self] result in
+            var isSaved: Bool = true
+            if case .failure(let error) = result {
+                isSaved = false
+                if isServing { router.notice(.storeFailed(error)) }
             }
+            var actions: [() -> Void] = []
+            for (position, saving) in savings { position.end(saving, isSaved: isSaved, actions: &actions) }
+            for action in actions { action() }
         }
     }
 }

@@ -13,6 +13,7 @@ final class SubscriberRevisions {
     /// What that revision says.
     private(set) var terms: (batch: (size: Int, window: Duration), hasRetryPolicy: Bool) = ((1, .zero), false)
     private(set) var all: [UInt64] = []
+    private var isKnownToFit: Bool = false
     private unowned let router: EventRouter
 
     init(_ router: EventRouter) { self.router = router }
@@ -28,8 +29,13 @@ final class SubscriberRevisions {
         setStopped(!record.isRunning)
     }
 
+    /// Notes that the record has changed.
+    func doubt() { isKnownToFit = false }
+
     func fits(_ record: SubscriberRecord) -> Bool {
-        current.map { router.catalog.state.revision($0) == record.revision(key: $0) } ?? false
+        if isKnownToFit { return true }
+        isKnownToFit = current.map { router.catalog.state.revision($0) == record.revision(key: $0) } ?? false
+        return isKnownToFit
     }
 
     /// Stores a revision for a record. Completes with whether that has succeeded.

@@ -34,8 +34,8 @@ final class PositionRows: DurableService {
     }
 
     /// A position lets the owner delete events, so a full disk takes it.
-    static func change(key: String, to progress: Progress?) -> ConfigurationChange {
-        var change: ConfigurationChange = ConfigurationChange(key: key, value: progress?.bytes)
+    static func change(key: String, to value: [UInt8]?) -> ConfigurationChange {
+        var change = ConfigurationChange(key: key, value: value)
         change.usesReserve = true
         return change
     }
@@ -68,7 +68,12 @@ final class PositionRows: DurableService {
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .prerequisites else { return [] }
         return ExportStep.batches(of: current(move.account)) { [name, format] items in
-            let rows: [MoveEntry] = items.map { MoveEntry(key: Self.key(of: $0.subscriber), value: $0.progress.bytes) }
+            let rows: [MoveEntry] = items.map { subscriber, progress in
+                // Received messages have become rows. Receipts without their events have keys of this store, and stay here.
+                var progress: Progress = progress
+                progress.receipts = []
+                return MoveEntry(key: Self.key(of: subscriber), value: progress.bytes(isPulled: false))
+            }
             return ExportStep.pieces(of: rows) { .service(name: name, format: format, $0) }
         }
     }
@@ -80,7 +85,7 @@ final class PositionRows: DurableService {
                 return completion(.failure(.unreadable(row.key)))
             }
             found[row.key] = progress
-            changes.append(Self.change(key: row.key, to: progress))
+            changes.append(Self.change(key: row.key, to: row.value))
         }
         store.configure(changes) { completion($0.mapError(MoveFault.init)) }
     }

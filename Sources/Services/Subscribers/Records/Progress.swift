@@ -17,6 +17,10 @@ struct Progress: Equatable {
     /// Whether the position is at the subscriber's `EndPoint`.
     var hasEnded: Bool = false
     private(set) var gaps: [FeedGap] = []
+    /// What the consumers of a pull queue have received. Messages that have ended count no more.
+    var receipts: [StoredReceipt] = []
+    /// Whether a pull queue has lost the rows that this run reads again.
+    var hasReplacedRows: Bool = false
 
     /// The beginning of a run.
     init(_ run: SubscriberRun, after former: Progress?) {
@@ -50,7 +54,11 @@ struct Progress: Equatable {
     }
 
     /// Goes on in the history of a restored bus. What has ended behind the position may be other events there.
-    mutating func enter(_ position: BusPosition) { (self.position, done) = (position, RangeSet()) }
+    mutating func enter(_ position: BusPosition) {
+        self.position = position
+        done = RangeSet()
+        receipts = []
+    }
 
     /// Returns false if the gap costs the subscriber nothing, or is known.
     mutating func note(_ gap: FeedGap) -> Bool {
@@ -66,9 +74,17 @@ struct Progress: Equatable {
         return true
     }
 
-    var bytes: [UInt8] {
+    /// The row of a pull queue is written at each receive and can have many ranges, so it has them as small numbers.
+    func bytes(isPulled: Bool) -> [UInt8] {
         var object: JSONObject = ["run": .integer(run), "version": .integer(version), "position": position.stored]
-        if !done.isEmpty { object["done"] = .array(done.ranges.map { $0.stored }) }
+        if isPulled, !done.isEmpty {
+            let bounds: [UInt64] = done.ranges.flatMap { [$0.lowerBound, $0.upperBound] }
+            object["steps"] = .array(zip(bounds, [position.next] + bounds).map { .integer($0 - $1) })
+        } else if !done.isEmpty {
+            object["done"] = .array(done.ranges.map { $0.stored })
+        }
+        if !receipts.isEmpty { object["receipts"] = .array(receipts.map { $0.stored }) }
+        if hasReplacedRows { object["hasReplacedRows"] = true }
         if hasEnded { object["hasEnded"] = true }
         if !gaps.isEmpty { object["gaps"] = .array(gaps.map { .array([$0.sequences.stored, $0.before.stored]) }) }
         return JSONValue.object(object).bytes
@@ -85,6 +101,19 @@ struct Progress: Equatable {
             guard let sequences = Range<UInt64>(stored: item) else { return nil }
             finish(sequences)
         }
+        var bounds: [UInt64] = [position.next]
+        for item in object["steps"]?.array ?? [] {
+            guard let step = item.integer, (1..<1 << 50).contains(step), bounds[bounds.count - 1] < 1 << 50 else {
+                return nil
+            }
+            bounds.append(bounds[bounds.count - 1] + UInt64(step))
+            if !bounds.count.isMultiple(of: 2) { finish(bounds[bounds.count - 2]..<bounds[bounds.count - 1]) }
+        }
+        for item in object["receipts"]?.array ?? [] {
+            guard let receipt = StoredReceipt(stored: item) else { return nil }
+            receipts.append(receipt)
+        }
+        hasReplacedRows = object["hasReplacedRows"]?.bool ?? false
         for item in object["gaps"]?.array ?? [] {
             guard let sequences = Range<UInt64>(stored: item.array?.first),
                 let before = Timestamp(stored: item.array?.last)

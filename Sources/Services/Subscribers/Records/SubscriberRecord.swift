@@ -2,6 +2,7 @@ import BusFeeds
 import EventModel
 import EventShapes
 import Expressions
+import Queues
 import RetainedModel
 import Router
 import RuleCatalog
@@ -25,6 +26,8 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
     package var isOrdered: Bool = false
     /// The start as it was given. A rewind does not change it.
     package var start: StartingPoint = .latest
+    /// The sequence of the first event, if the start is ``StartingPoint/horizon`` and it begins later.
+    package var startSequence: UInt64?
     package var end: Timestamp?
     /// False for the state `STOPPED`.
     package var isRunning: Bool = true
@@ -63,6 +66,9 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
     /// An estimate of its pump and its prepared target.
     package var compiledBytes: Int { 2 << 10 }
 
+    /// Nil unless the target is a queue.
+    var targetQueue: QueueKey? { ARN(targetARN).flatMap { QueueKey($0) } }
+
     private var invocation: JSONObject? { configuration["InvokeConfiguration"]?.object }
 
     var attachment: FeedAttachment {
@@ -93,6 +99,7 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
         )
         let named: StartingPoint = object["start"]?.string == "horizon" ? .horizon : .latest
         start = Timestamp(stored: object["start"]).map(StartingPoint.time) ?? named
+        startSequence = object["startSequence"]?.integer.flatMap { UInt64(exactly: $0) }
         end = Timestamp(stored: object["end"])
         isOrdered = object["isOrdered"]?.bool ?? false
         isRunning = object["isRunning"]?.bool ?? true
@@ -115,6 +122,7 @@ package struct SubscriberRecord: TaggedRecord, Equatable {
         case .horizon: object["start"] = "horizon"
         case .time(let time): object["start"] = time.stored
         }
+        object["startSequence"] = startSequence.map { .integer($0) }
         object["end"] = end?.stored
         object["data"] = filter.data.map(JSONValue.string)
         object["metadata"] = filter.metadata.map(JSONValue.string)
@@ -162,12 +170,23 @@ struct SubscriberRun: Equatable {
 
     /// The number follows the wall clock, because a restored subscriber must not use that of a forgotten run again. Receivers would take
     /// its events for duplicates.
-    func next(at status: FeedStatus, now: Timestamp) -> SubscriberRun {
-        SubscriberRun(number: max(number + 1, Int(now.seconds)), origin: status.position, head: status.head)
-    }
+    func nextNumber(at now: Timestamp) -> Int { max(number + 1, Int(now.seconds)) }
 }
 
 extension SubscriberRun {
+    /// A run from the position that the owner has found, or from a later sequence of its log.
+    init(number: Int, at status: FeedStatus, sequence: UInt64?) throws(SubscriberError) {
+        self.init(number: number, origin: status.position, head: status.head)
+        guard let sequence else { return }
+        guard sequence >= origin.next, sequence <= head.next else {
+            throw .invalid(
+                "The sequence number must be from \(origin.next), which is the oldest event of the bus, to \(head.next), "
+                    + "which is its next one."
+            )
+        }
+        origin.next = sequence
+    }
+
     init?(stored: JSONValue?) {
         guard let parts = stored?.array, parts.count == 3, let number = parts[0].integer,
             let origin = BusPosition(stored: parts[1]), let head = BusPosition(stored: parts[2])

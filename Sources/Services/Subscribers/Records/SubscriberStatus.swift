@@ -1,6 +1,7 @@
 import BusFeeds
 import Delivery
 import RetainedModel
+import Router
 import SansIO
 import ServiceKit
 
@@ -56,4 +57,8 @@ package struct SubscriberStatus: Equatable {
     package var retrying: UInt64
     /// The latest gaps, oldest first.
     package var gaps: [FeedGap]
+    /// The sequence behind the newest event, as last heard.
+    package var head: UInt64?
+    /// Nil unless its target is a queue that exists.
+    package var queue: SubscriberQueue?
 }

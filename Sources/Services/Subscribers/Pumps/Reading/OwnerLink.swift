@@ -4,8 +4,6 @@ import SansIO
 
 /// What a subscriber and the owner of its bus know of each other.
 struct OwnerLink {
-    /// Whether the owner has the subscriber's present attachment, as far as is known.
-    var isAttached: Bool = false
     private(set) var status: FeedStatus?
     /// When ``status`` or ``refusal`` came.
     private(set) var heardAt: Timestamp = .zero
@@ -42,7 +40,6 @@ struct OwnerLink {
 
     /// `jitter` is from 0.5 to 1.
     mutating func note(_ refusal: FeedRefusal, now: Timestamp, jitter: Double) {
-        if refusal.code == .unattached { isAttached = false }
         (self.refusal, refusedSince, heardAt) = (refusal, refusedSince ?? now, now)
         let longest: Duration = .seconds(refusal.code == .noBus ? 60 : 10)
         retryAt = now + min(longest, .milliseconds(250 << min(refusals, 8))) * jitter

@@ -2,7 +2,7 @@ import BusFeeds
 import RetainedModel
 import SansIO
 
-/// The events of a subscriber that the delivery driver has, and where the next read begins.
+/// The events of a subscriber that the delivery driver or its pull queue has, and where the next read begins.
 ///
 /// An event stands for its own sequence and the unmatched ones behind it. One that is handed back leaves a hole, which a further pass
 /// from the position fills.
@@ -42,6 +42,16 @@ struct ReadWindow {
     func time(of ref: UInt64) -> Timestamp? { entries[ref]?.time }
 
     mutating func restart() { cursor = progress.position.next }
+
+    mutating func moveCursor(backTo sequence: UInt64) { cursor = max(progress.position.next, min(cursor, sequence)) }
+
+    /// Moves the cursor over what has ended, which can be far more than the window.
+    mutating func skipFinished() {
+        cursor = max(cursor, progress.position.next)
+        if let done = progress.done.ranges.first(where: { $0.upperBound > cursor }), done.contains(cursor) {
+            cursor = done.upperBound
+        }
+    }
 
     /// Follows a restored bus.
     mutating func enter(_ position: BusPosition) {
