@@ -18,7 +18,8 @@ final class SubscriptionView {
     private static let maximumRules: Int = 20
     /// The verdicts that give way to others, the worst first. Any other one stops all events, and precedes them.
     private static let verdicts: [String] = [
-        "failing", "paused", "broken", "retrying", "recovering", "letters", "gaps", "ended", "unknown", "running",
+        "failing", "unattended", "paused", "broken", "retrying", "recovering", "letters", "gaps", "ended", "unknown",
+        "running",
     ]
 
     private let way: SubscriptionWay
@@ -86,6 +87,9 @@ final class SubscriptionView {
         waiting = retrying + (output["lagEvents"]?.integer ?? 0)
         if let state = output["state"]?.string {
             findings.append((state == "waiting" ? "failing" : state, output["wait"]?.object?["message"]?.string))
+        }
+        if output["queue"]?.object?["isUnattended"] == true {
+            findings.append(("unattended", "Nobody receives from its queue."))
         }
         if retrying > 0 { findings.append(("retrying", nil)) }
         if output["gaps"]?.array?.isEmpty == false { findings.append(("gaps", nil)) }

@@ -135,13 +135,14 @@ extension QueueService {
             if let value { attributes[name] = .string(value) }
         }
         guard !attributes.members.isEmpty else { return [:] }
-        guard isUnencrypted, attributes[Self.managedEncryption]?.string == "true" else {
-            return ["Attributes": .object(attributes)]
-        }
-        // Stacks compare and export the setting, which holds as soon as the store is encrypted. SDKs ignore the field.
-        attributes[Self.managedEncryption] = .string("false")
-        let settings: JSONObject = [Self.managedEncryption: .string("true")]
-        return ["Attributes": .object(attributes), "IneffectiveAttributes": .object(settings)]
+        // Stacks compare and export the setting, which holds as soon as the store is encrypted.
+        let isIneffective: Bool = isUnencrypted && attributes[Self.managedEncryption]?.string == "true"
+        if isIneffective { attributes[Self.managedEncryption] = .string("false") }
+        // SDKs ignore the other fields.
+        var output: JSONObject = ["Attributes": .object(attributes)]
+        if isIneffective { output["IneffectiveAttributes"] = .object([Self.managedEncryption: .string("true")]) }
+        if queue.attributes.isPull { output["IsPull"] = true }
+        return output
     }
 
     /// A policy as it reads back.
