@@ -67,7 +67,9 @@ struct SubscriberReads {
         guard record.start != .latest else { return output }
         var point: JSONObject = ["PointType": record.start == .horizon ? "HORIZON" : "TIMESTAMP"]
         if case .time(let time) = record.start { point["StartingPoint"] = time.jsonSeconds }
-        point["StartingSequence"] = record.startSequence.map { .integer($0) }
+        if let sequence = record.startSequence {
+            point = ["PointType": "SEQUENCE", "StartingSequence": .integer(sequence)]
+        }
         point["EndPoint"] = record.end?.jsonSeconds
         output["PointInTimeConfiguration"] = .object(point)
         return output

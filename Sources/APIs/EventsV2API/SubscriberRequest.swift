@@ -99,7 +99,7 @@ struct NewSubscriber {
     let bus: RetainedBusARN
     let isOrdered: Bool
     let start: StartingPoint
-    /// Busbar's own member. It moves the start of `HORIZON`.
+    /// For Busbar's own `PointType` `SEQUENCE`.
     let startSequence: UInt64?
     let end: Timestamp?
     let tags: TagList
@@ -113,7 +113,7 @@ struct NewSubscriber {
         var sequence: Int?
         input.object("PointInTimeConfiguration") { input in
             sequence = input.integer("StartingSequence", range: 1...Int.max)
-            type = input.string("PointType", required: true, oneOf: ["HORIZON", "TIMESTAMP"])
+            type = input.string("PointType", required: true, oneOf: ["HORIZON", "TIMESTAMP", "SEQUENCE"])
             time = input.time("StartingPoint")
             end = input.time("EndPoint")
         }
@@ -129,8 +129,8 @@ struct NewSubscriber {
         guard (type == "TIMESTAMP") == (time != nil) else {
             throw .validation("StartingPoint is required for the PointType TIMESTAMP, and only for that")
         }
-        guard sequence == nil || type == "HORIZON" else {
-            throw .validation("StartingSequence needs the PointType HORIZON")
+        guard (type == "SEQUENCE") == (sequence != nil) else {
+            throw .validation("StartingSequence is required for the PointType SEQUENCE, and only for that")
         }
         startSequence = sequence.map { UInt64($0) }
         if let time, let end, end <= time { throw .validation("EndPoint must be after StartingPoint") }

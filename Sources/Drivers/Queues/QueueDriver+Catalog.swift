@@ -157,7 +157,7 @@ extension QueueDriver {
     func install(_ queue: Queue, inFlight: Int) {
         let state = QueueState(queue, inFlight: inFlight, usage: accounts[queue.key.account])
         guard !state.isKept else { return installKept(state) }
-        state.lastReceive = clock.now
+        state.installedAt = clock.now
         queues[queue.key] = state
         onRecord(queue.key.configurationKey, queue.configuration.count, queue.key.account)
         if queuesByNumber.updateValue(state, forKey: queue.number) == nil {

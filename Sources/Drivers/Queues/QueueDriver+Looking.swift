@@ -86,7 +86,13 @@ extension QueueDriver {
 
     /// For how long no consumer has asked for the messages of a queue; nil when there is no such queue.
     package func idleTime(of queue: QueueKey) -> Duration? {
-        queues[queue].map { $0.isAwaited ? .zero : clock.now - $0.lastReceive }
+        queues[queue].map { $0.isAwaited ? .zero : clock.now - ($0.lastReceive ?? $0.installedAt) }
+    }
+
+    /// Whether a consumer waits for messages, or has asked for some lately. After a start, none has.
+    package func hasConsumer(_ queue: QueueKey, within period: Duration) -> Bool {
+        guard let state = queues[queue] else { return false }
+        return state.isAwaited || state.lastReceive.map { clock.now - $0 < period } ?? false
     }
 
     /// Reads messages in the order of their keys. Nothing changes.

@@ -298,8 +298,9 @@ final class QueueState {
     var flow: RecentFlow = RecentFlow()
     /// Nil unless it is a pull queue.
     let pull: PullState?
-    /// When the latest receive began, or else when this node got the queue.
-    var lastReceive: Timestamp = .zero
+    var installedAt: Timestamp = .zero
+    /// When the latest receive on this node began.
+    var lastReceive: Timestamp?
 
     /// Whether a consumer waits to be woken.
     var isAwaited: Bool { !waiters.isEmpty || !watchers.isEmpty }

@@ -166,8 +166,18 @@ package final class SubscriberCatalog {
         guard let record = record(subscriber) else { return completion(.failure(.notFound)) }
         let key: ResourceKey = ResourceKey(subscriber)
         guard changing.insert(key).inserted else { return completion(.failure(.busy)) }
+        guard let pump = pumps[subscriber], pump.pull != nil else { return remove(record, completion: completion) }
+        pump.holdReceives { [self] in
+            remove(record) { result in
+                if case .failure = result { pump.release() }
+                completion(result)
+            }
+        }
+    }
+
+    private func remove(_ record: SubscriberRecord, completion: @escaping Completion<SubscriberRecord>) {
         commit(nil, on: record.link) { [self] result in
-            changing.remove(key)
+            changing.remove(ResourceKey(record.arn))
             guard case .success = result else { return completion(result.map { record }) }
             // A client that deletes the bus next expects it to be unused.
             detachments.send(record.link, waitingAtMost: .seconds(2)) { completion(.success(record)) }

@@ -37,6 +37,34 @@ struct GroupConformanceTests {
         #expect(try test.receive(4, now: 21, hiddenUntil: 60).messages.map(\.key.major) == [6])
     }
 
+    @Test(arguments: StoreKind.allCases)
+    func aGroupIsOccupiedWhileItHasAnyMessage(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        func occupied() throws -> [UInt64] {
+            try test.shard.wait { test.store.occupiedGroups(queue: 4, among: [6, 7, 8, 9], completion: $0) }
+        }
+        #expect(try occupied().isEmpty)
+        try send(test, messages([1], group: 7) + messages([2], group: 8))
+        try send(test, 3, group: 9, at: 3, delay: 100)
+        #expect(try test.receive(4, now: 5, limit: 1, hiddenUntil: 20).messages.count == 1)
+        #expect(try occupied() == [7, 8, 9])
+        #expect(try test.delete(4, [key(1), key(3)]) == [true, true])
+        #expect(try occupied() == [8])
+        try test.reopen()
+        #expect(try occupied() == [8])
+    }
+
+    @Test(arguments: StoreKind.allCases)
+    func aLargeReceiveEndsAtItsBytes(kind: StoreKind) throws {
+        let test = try StoreUnderTest(kind)
+        let content = [UInt8](repeating: 7, count: 100 << 10)
+        let all = (1...30).map { QueueMessage(key: key($0), sentAt: .at(1), visibleAt: .at(1), content: content) }
+        try send(test, all)
+        let receipt = try test.receive(4, now: 5, limit: 1_000, hiddenUntil: 20)
+        #expect(receipt.messages.count == 21 && receipt.nextVisibleAt == .at(5))
+        #expect(try test.receive(4, now: 5, limit: 1_000, hiddenUntil: 20).messages.count == 9)
+    }
+
     /// Does a change of the delay, or only so many of its pieces.
     private func changeDelay(_ test: StoreUnderTest, to delay: Int64, now: Int64, pieces: Int = 100) throws {
         var rest: DelayChange? = DelayChange(to: Timestamp.at(delay) - .at(0), now: .at(now))

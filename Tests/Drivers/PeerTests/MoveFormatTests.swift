@@ -2,6 +2,7 @@ import Assembly
 import EventModel
 import MemoryPorts
 import PeerProtocol
+import Queues
 import Router
 import RuleCatalog
 import ServiceKit
@@ -32,7 +33,13 @@ import Testing
 
     @Test func onlyAnAccountWithLaterRowsWaitsForTheUpgradeOfAllMembers() throws {
         scene.peers.machines[1].store.faults.commonFormat = StoreMark.oldestMemberFormat
-        #expect(refusal(ofFormat: StoreMark.formatWithPulling)?.contains("Upgrade all its members first") == true)
+        let queues = scene.peers.cell(0).parts.router.queues
+        let key = QueueKey(region: "us-east-1", account: scene.a, name: "pulled")
+        queues.create(key, attributes: [.pull], tags: []) { _ in }
+        scene.peers.run(.seconds(1))
+        #expect(try move().contains("Upgrade all its members first") && scene.hosts == [0])
+        queues.remove(key) { _ in }
+        scene.peers.run(.seconds(1))
         #expect(try move().contains("has moved") && scene.hosts == [1])
     }
 

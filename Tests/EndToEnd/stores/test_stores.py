@@ -64,6 +64,10 @@ def test_a_store_with_a_retained_bus_opens_whole(workspace):
     workspace.script("retained_store.py")
 
 
+def test_a_store_of_format8_opens_whole(workspace):
+    workspace.script("pull_store.py")
+
+
 @pytest.mark.needs("mounts", "networks")
 def test_a_store_with_the_record_of_a_group_opens_whole(workspace):
     workspace.script("record_store.py")

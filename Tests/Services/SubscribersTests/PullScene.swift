@@ -86,7 +86,7 @@ struct PullScene {
 }
 
 extension ReceivedQueueMessage {
-    var number: Int { SubscriberScene.number(in: content.body[...]) }
+    var number: Int { SubscriberScene.number(in: content.body.prefix(16)) }
 }
 
 extension [ReceivedQueueMessage] {

@@ -249,11 +249,13 @@ import Testing
         try pull.scene.publish(3)
         pull.scene.wait(60)
         let expiry = try #require(try pull.scene.status(pull.subscriber).feed?.expiry)
+        try pull.scene.update(pull.subscriber) { $0.isRunning = false }
         pull.scene.node.shard.advance(by: expiry - pull.scene.node.router.clock.wall - .seconds(5))
-        #expect(try pull.receive(1, hiding: 7_200).numbers == [1])
+        try pull.scene.update(pull.subscriber) { $0.isRunning = true }
+        #expect(try pull.receive(1, hiding: 3_700).numbers == [1])
         pull.scene.wait(0.1)
         pull.scene.node.restart()
-        pull.scene.wait(7_300)
+        pull.scene.wait(3_800)
         #expect(try pull.drain() == [1] && pull.scene.status(pull.subscriber).gaps.count == 1)
     }
 

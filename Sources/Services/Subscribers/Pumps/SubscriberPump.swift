@@ -75,11 +75,14 @@ final class SubscriberPump {
     /// Lets the caller talk to the owner until ``release()``. Calls the action when no request of the pump can overtake it, and the
     /// received messages of a pull queue no longer depend on the log.
     func hold(then action: @escaping () -> Void) {
+        holdReceives { [reader] in reader.afterRequests(action) }
+    }
+
+    /// The same without waiting for the owner.
+    func holdReceives(then action: @escaping () -> Void) {
         reader.hold()
         halt()
-        if pull != nil { poke() }
-        let next: () -> Void = { [reader] in reader.afterRequests(action) }
-        if pull?.moveReceivedToRows(then: next) != true { next() }
+        if pull?.moveReceivedToRows(then: action) != true { action() }
     }
 
     func release() {

@@ -267,7 +267,10 @@ extension PullOutlet: QueueView {
         let wall: Timestamp = host.clock.wall
         let events: [PulledEvent] =
             mayHandOut ? filler.ahead.choose(min(limit, filler.checkLimit), where: isAvailable(at: wall)) : []
-        guard filler.mayDeliver(events) else { return completion(.success([])) }
+        guard filler.mayDeliver(events) else {
+            if now < filler.blockedUntil { retry(at: filler.blockedUntil) }
+            return completion(.success([]))
+        }
         filler.remove(events)
         filler.isStarved = false
         filler.noteDelivered(events)
