@@ -43,6 +43,10 @@ package final class BusLog {
     /// What an event takes in memory beside its bytes.
     private static let eventOverhead: Int = 64
 
+    static func memory(of events: ArraySlice<RetainedEvent>) -> Int {
+        events.reduce(0) { $0 + $1.stored.count + eventOverhead }
+    }
+
     init(_ row: LogRow, _ host: LogHost) {
         (bus, first, next, windowStart) = (row.bus, row.first, row.floor, row.windowStart)
         (self.row, self.host) = (row, host)
@@ -74,8 +78,14 @@ package final class BusLog {
         return newest.suffix(Int(next - sequence))
     }
 
-    /// Reads consecutive events, at least one unless the page reaches the head. A page from the store ends with the block that
-    /// reaches `bytes`. The memory and the turn are those of `reader`.
+    /// Some consecutive events from a sequence on, and none at the head; nil unless they are in memory. Do not keep the slice
+    /// beyond the turn.
+    func inMemory(from sequence: UInt64) -> ArraySlice<RetainedEvent>? {
+        recent(from: sequence) ?? host.chunks.events(of: self, from: sequence)
+    }
+
+    /// Reads consecutive events, at least one unless the page reaches the head. A page from the store ends with a block, and can
+    /// exceed `bytes` by a megabyte. The memory and the turn are those of `reader`.
     package func read(
         from sequence: UInt64,
         bytes: Int,
@@ -120,7 +130,10 @@ package final class BusLog {
         guard !range.isEmpty else {
             return context.clock.yield(for: .account(bus.account)) { completion(.success(range.lowerBound)) }
         }
-        let middle: UInt64 = range.lowerBound + UInt64(range.count / 2)
+        let half: UInt64 = range.lowerBound + UInt64(range.count / 2)
+        // The store finds the beginning of a minute without passing over other events.
+        let start: UInt64 = half - half % LogRecord.sequencesPerMinute
+        let middle: UInt64 = start > range.lowerBound ? start : half
         archive.read(middle..<range.upperBound, bytes: 1, for: .account(bus.account)) { [self] result in
             guard case .success(let records) = result else { return completion(result.map { _ in 0 }) }
             guard let earlier = records.last(where: { $0.trailer.time < time }) else {
@@ -195,7 +208,7 @@ extension BusLog {
         precondition(events.first?.sequence == next, "the sequences of a log have no holes")
         next += UInt64(events.count)
         trailer = following
-        let bytes: Int = events.reduce(0) { $0 + $1.stored.count + Self.eventOverhead }
+        let bytes: Int = Self.memory(of: events[...])
         if newestMemory.bytes + bytes > host.recentLimit / 4 || host.recentBytes + bytes > host.recentLimit {
             release(newest.count - newest.count / 2)
         }
@@ -217,7 +230,7 @@ extension BusLog {
     func release(before sequence: UInt64) { release(max(0, newest.count - Int(next - min(next, sequence)))) }
 
     private func release(_ count: Int) {
-        let bytes: Int = newest.prefix(count).reduce(0) { $0 + $1.stored.count + Self.eventOverhead }
+        let bytes: Int = Self.memory(of: newest.prefix(count))
         newest = Array(newest.dropFirst(count))
         newestMemory.resize(to: newestMemory.bytes - bytes)
         host.recentBytes -= bytes

@@ -24,12 +24,14 @@ final class LogArchive {
     private(set) var oldestDay: Int64?
     private let context: RouterContext
     private var bookmarks: [Bookmark] = []
+    /// The mean size of the records that were last read or written.
+    private var recordBytes: Int = 1 << 10
     private var writtenBytes: Int = 0
     /// When a read has first met damage, by the minute in which it began.
     private var damage: [Int64: Timestamp] = [:]
     /// Whether all records are being removed. A reader must not take that for a loss.
     private var isEmptied: Bool = false
-    private var isClosed: Bool = false
+    private(set) var isClosed: Bool = false
 
     init(_ row: LogRow, _ context: RouterContext) { (bus, number, self.context) = (row.bus, row.number, context) }
 
@@ -41,50 +43,48 @@ final class LogArchive {
         for owner: WorkOwner,
         completion: @escaping StoreCompletion<[LogRecord]>
     ) {
-        let from: Timestamp = LogRecord.place(of: range.lowerBound)
-        let marks = bookmarks.lazy.filter { $0.next <= range.lowerBound && $0.cursor.minute == from.minute }
-        let reading = ArchiveReading(
-            archive: number,
-            from: from,
-            before: LogRecord.place(of: range.upperBound),
-            after: marks.map(\.cursor).max(),
-            bytes: max(1, bytes)
+        let minute: Int64 = LogRecord.place(of: range.lowerBound).minute
+        let marks = bookmarks.lazy.filter { $0.next <= range.lowerBound && $0.cursor.minute == minute }
+        let mark: Bookmark? = marks.max { $0.cursor < $1.cursor }
+        // No event has the sequence 0.
+        let start: UInt64 = min(range.lowerBound, max(1, LogRecord.firstSequence(ofMinute: minute)))
+        let walk = LogWalk(
+            range: range,
+            bytes: max(1, bytes),
+            reached: mark?.next ?? start,
+            cursor: mark?.cursor
         )
-        read(reading, range, isDamaged: false, for: owner, completion: completion)
+        read(walk, for: owner, completion: completion)
     }
 
-    private func read(
-        _ reading: ArchiveReading,
-        _ range: Range<UInt64>,
-        isDamaged: Bool,
-        for owner: WorkOwner,
-        completion: @escaping StoreCompletion<[LogRecord]>
-    ) {
+    private func read(_ walk: LogWalk, for owner: WorkOwner, completion: @escaping StoreCompletion<[LogRecord]>) {
+        let range: Range<UInt64> = walk.range
+        let reading = ArchiveReading(
+            archive: number,
+            from: LogRecord.place(of: walk.reached),
+            before: LogRecord.place(of: range.upperBound),
+            after: walk.cursor,
+            bytes: walk.pageBytes(withRecordsOf: recordBytes)
+        )
         page(reading, for: owner) { [self] result in
             guard case .success(let page) = result else { return completion(result.map { _ in [] }) }
             guard !isEmptied else { return completion(.failure(StoreError(.conflict, "the log is removed"))) }
-            let isDamaged: Bool = isDamaged || !page.damage.isEmpty
-            var records: [LogRecord] = []
-            records.reserveCapacity(page.events.count)
-            for event in page.events {
-                // A move may have stored a piece twice.
-                guard let record = LogRecord(event), record.sequence > records.last?.sequence ?? 0 else { continue }
-                if isDamaged, let last = records.last, record.sequence > last.sequence + 1 { break }
-                records.append(record)
-            }
-            if records.isEmpty, let cursor = page.cursor {
-                var next: ArchiveReading = reading
-                next.after = cursor
-                return context.clock.yield(for: owner) { [self] in
-                    read(next, range, isDamaged: isDamaged, for: owner, completion: completion)
+            var walk: LogWalk = walk
+            let (records, isWhole): ([LogRecord], Bool) = walk.take(page, askedFor: reading.bytes)
+            if records.isEmpty, page.cursor != nil {
+                return context.clock.yield(for: owner) { [self, walk] in read(walk, for: owner, completion: completion)
                 }
             }
-            if isDamaged, records.first?.sequence != range.lowerBound, awaitsHealing(at: range.lowerBound) {
+            if walk.isDamaged, records.first?.sequence != range.lowerBound, awaitsHealing(at: range.lowerBound) {
                 return completion(.failure(StoreError(.corrupt, "the log of \(bus) is corrupt")))
             }
-            // The end of the range may have cut the last block.
-            if !isDamaged, let cursor = page.cursor, let last = records.last, last.sequence + 1 < range.upperBound {
-                note(Bookmark(next: last.sequence + 1, cursor: cursor))
+            if !walk.isDamaged {
+                // The first read of a subscriber follows the look at its oldest event.
+                if let cursor = reading.after, !records.isEmpty { note(Bookmark(next: walk.reached, cursor: cursor)) }
+                // The end of the range may have cut the last block.
+                if isWhole, let cursor = page.cursor, let last = records.last, last.sequence + 1 < range.upperBound {
+                    note(Bookmark(next: last.sequence + 1, cursor: cursor))
+                }
             }
             completion(.success(records))
         }
@@ -104,20 +104,25 @@ final class LogArchive {
         bookmarks.append(bookmark)
     }
 
+    private func noteSizes(of events: [ArchivedEvent]) {
+        if !events.isEmpty { recordBytes = events.reduce(0) { $0 + $1.envelopeBytes } / events.count }
+    }
+
     /// Reads a page, reports what is corrupt to the operator, and completes in a turn of the owner.
     private func page(
         _ reading: ArchiveReading,
         for owner: WorkOwner,
         completion: @escaping StoreCompletion<ArchivePage>
     ) {
-        context.ledger.memory.reserveRead(reading.bytes, for: owner) { [context, bus] reservation in
+        context.ledger.memory.reserveRead(reading.bytes, for: owner) { [weak self, context, bus] reservation in
             context.store.archived(reading, within: reservation) { result in
                 if case .success(let page) = result, let damage = page.damage.first {
                     let fields: [String: String] = ["bus": bus.description, "damage": damage]
                     let text: String = "the log of a retained bus is corrupt"
                     context.notice(.service(ServiceNotice(kind: "retainedLogCorrupt", .error, text, fields: fields)))
                 }
-                context.clock.yield(for: owner, as: "retained log") {
+                context.clock.yield(for: owner, as: "retained log") { [weak self] in
+                    if case .success(let page) = result { self?.noteSizes(of: page.events) }
                     withExtendedLifetime(reservation) { completion(result) }
                 }
             }
@@ -175,6 +180,7 @@ final class LogArchive {
         assert(records.last?.trailer.steadyTime.day == day, "the records of a write expire together")
         let events: [ArchivedEvent] = LogRecord.archived(records)
         let size: Int = events[0].bytes.count
+        noteSizes(of: events)
         let write = ArchiveWrite(
             archive: number,
             day: day,

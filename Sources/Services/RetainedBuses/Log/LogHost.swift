@@ -11,6 +11,7 @@ final class LogHost {
     let digest: any SigV4Digest
     let buses: ResourceTable<RetainedBusRecord>
     let rows: ResourceTable<LogRow>
+    let chunks: ExpandedChunks
     var onAppend: (RetainedBusARN, ArraySlice<RetainedEvent>) -> Void = { _, _ in }
     var onChange: (RetainedBusARN) -> Void = { _ in }
     var hold: (RetainedBusARN, _ isShortOfSpace: Bool) -> UInt64? = { _, _ in nil }
@@ -26,6 +27,7 @@ final class LogHost {
         (self.context, self.digest) = (context, digest)
         buses = ResourceTable(context.resourceStorage, quota: RetainedBusRecord.maximumPerRegion)
         rows = ResourceTable(context.resourceStorage, quota: .max)
+        chunks = ExpandedChunks(context)
     }
 
     /// The limits follow the memory of the node. A key takes about 128 bytes.

@@ -37,6 +37,7 @@ final class LogKeeper {
         if let timer = timer.take() { context.clock.cancel(timer) }
         writer.close()
         log.release(before: log.next)
+        log.host.chunks.removeAll(of: log)
         log.archive.close()
     }
 

@@ -16,6 +16,7 @@ final class FeedRequests {
     private let access: ReaderAccess
     private let roster: ReaderRoster
     private let past: PastReads
+    private let times: OldestTimes
     /// The sequences that requests have found and not stored yet. They hold the log meanwhile.
     private var claims: [RetainedBusARN: [UInt64]] = [:]
     /// How many explanations each account waits for.
@@ -23,6 +24,7 @@ final class FeedRequests {
 
     init(_ roster: ReaderRoster, access: ReaderAccess, past: PastReads) {
         (self.roster, self.access, self.past) = (roster, access, past)
+        times = OldestTimes(access.context.clock)
     }
 
     private var context: RouterContext { access.context }
@@ -269,17 +271,7 @@ final class FeedRequests {
             (status.lastMatch, status.brokenFields) = (reader.progress.lastMatch, reader.brokenFields)
             completion(.success(status))
         }
-        if let events = log.recent(from: oldest.next) { return answer(events.first?.time) }
-        if let known = reader.oldest, known.position == oldest { return answer(known.time) }
-        past.run(for: reader.link.subscriber.account) { release in
-            log.read(from: oldest.next, bytes: 1, for: reader.link.subscriber.account) { result in
-                release()
-                // The request has taken effect, and a key or a store that fails hides only the time.
-                guard case .success(let page) = result, let time = page.events.first?.time else { return answer(nil) }
-                reader.oldest = (oldest, time)
-                answer(time)
-            }
-        }
+        times.find(at: oldest, for: reader, in: log, then: answer)
     }
 }
 

@@ -137,7 +137,8 @@ final class FeedScanner {
             if let last = page.events.last {
                 reader.progress.lastMatch = max(last.time, reader.progress.lastMatch ?? .zero)
             }
-            settleChunk(of: scan, at: &page, isFull: filling.isFull, used: filling.scannedBytes)
+            log.host.chunks.noteUse(of: cursor..<page.next.next, in: log)
+            settleChunk(of: scan, at: &page)
         }
         scan.cursor = page.next.next
         let isAtHead: Bool = page.next.next == log.head.next
@@ -146,7 +147,7 @@ final class FeedScanner {
         if !page.events.isEmpty || page.gap != nil || page.isLast || scan.isDue || isSlow && !isAtHead { return page }
         if isAtHead {
             wait(scan, reader, at: head, for: filter)
-        } else if scan.chunk != nil || log.recent(from: page.next.next)?.isEmpty == false {
+        } else if scan.chunk != nil || log.inMemory(from: page.next.next) != nil {
             resume(scan)
         } else {
             load(scan, reader, from: page.next.next, of: log)
@@ -169,12 +170,12 @@ final class FeedScanner {
             page.next.next = log.first
             return nil
         }
-        return scan.chunk?.events ?? (cursor < log.head.next ? log.recent(from: cursor) : nil)
+        return scan.chunk?.events ?? (cursor < log.head.next ? log.inMemory(from: cursor) : nil)
     }
 
     /// Drops what a turn has used of a chunk, and notes the sequences that the store has lost at its end.
-    private func settleChunk(of scan: Scan, at page: inout FeedPage, isFull: Bool, used: Int) {
-        guard let chunk = scan.chunk, let reader = scan.reader else { return }
+    private func settleChunk(of scan: Scan, at page: inout FeedPage) {
+        guard let chunk = scan.chunk else { return }
         let cursor: UInt64 = page.next.next
         scan.chunk?.events = chunk.events.drop { $0.sequence < cursor }
         let isUsedUp: Bool = scan.chunk?.events.isEmpty == true
@@ -182,11 +183,7 @@ final class FeedScanner {
             page.gap = FeedGap(sequences: cursor..<chunk.next, before: context.clock.wall)
             page.next.next = chunk.next
         }
-        if isUsedUp || isFull {
-            let bounds: ClosedRange<Int> = PastReads.chunkBytes
-            reader.chunkBytes = max(bounds.lowerBound, min(bounds.upperBound, isUsedUp ? 2 * reader.chunkBytes : used))
-            dropChunk(of: scan)
-        }
+        if isUsedUp { dropChunk(of: scan) }
     }
 
     private func dropChunk(of scan: Scan) {
@@ -199,7 +196,17 @@ final class FeedScanner {
         let account: AccountID = scan.read.link.subscriber.account
         past.run(for: account) { [weak self] release in
             guard let past = self?.past, !scan.isOver else { return release() }
-            past.read(log, from: sequence, bytes: reader.chunkBytes, for: account) { [weak self] result in
+            // Another subscriber may have read these events meanwhile.
+            guard log.inMemory(from: sequence) == nil else {
+                self?.resume(scan)
+                return release()
+            }
+            let bytes: Int = reader.chunkBytes(from: sequence)
+            past.read(log, from: sequence, bytes: bytes, for: account) { [weak self] result in
+                if case .success(let found) = result {
+                    log.host.chunks.keep(found.events, of: log)
+                    reader.lastChunk = (bytes, found.next)
+                }
                 guard let self, !scan.isOver else { return release() }
                 scan.release = release
                 switch result {

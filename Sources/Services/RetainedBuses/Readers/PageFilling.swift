@@ -12,7 +12,7 @@ struct PageFilling {
 
     private(set) var page: FeedPage
     /// The size of the events that it has looked at.
-    private(set) var scannedBytes: Int = 0
+    private var scannedBytes: Int = 0
     private var pageBytes: Int = 0
     private let read: FeedRead
     private var entitlement: Entitlement
@@ -33,7 +33,7 @@ struct PageFilling {
         self.page.limits = entitlement.limits
     }
 
-    var isFull: Bool { page.events.count >= read.events || pageBytes >= min(read.bytes, FeedRead.maximumBytes) }
+    private var isFull: Bool { page.events.count >= read.events || pageBytes >= min(read.bytes, FeedRead.maximumBytes) }
 
     private var hasTurnEnded: Bool {
         scannedBytes >= Self.bytesPerTurn || work.spent + entitlement.steps >= Self.stepsPerTurn

@@ -17,11 +17,19 @@ final class PastReads {
         var completion: StoreCompletion<LogPage>?
 
         init(of log: BusLog, from sequence: UInt64) { (self.log, self.sequence) = (log, sequence) }
+
+        /// Leaves its events to whoever asks for them later.
+        func setAside() {
+            let keep: StoreCompletion<LogPage> = { [log] result in
+                if case .success(let page) = result { log.host.chunks.keep(page.events, of: log) }
+            }
+            if let result { keep(result) } else { completion = keep }
+        }
     }
 
-    /// The sizes of a chunk. A subscriber's grows while it uses all of it.
+    /// The sizes of a chunk. A subscriber's grows until it has to read events again.
     static let chunkBytes: ClosedRange<Int> = (32 << 10)...(512 << 10)
-    /// How long a chunk waits for its reader. A slower one gains nothing from it.
+    /// How long a chunk waits for its reader. A slower one finds it among the ``ExpandedChunks``.
     static let patience: Duration = .seconds(1)
 
     private let clock: any ClockPort
@@ -59,6 +67,7 @@ final class PastReads {
             completion(result)
         }
         guard isExpected, let chunk else {
+            chunk?.setAside()
             return log.read(from: sequence, bytes: bytes, for: account, completion: finish)
         }
         guard let result = chunk.result else { return chunk.completion = finish }
@@ -66,12 +75,12 @@ final class PastReads {
     }
 
     private func readAhead(_ log: BusLog, from sequence: UInt64, for account: AccountID) {
-        guard lines[account]?.waitingCount == 0, log.recent(from: sequence) == nil else { return }
+        guard lines[account]?.waitingCount == 0, log.inMemory(from: sequence) == nil else { return }
         assert(ahead[account] == nil, "an account has one read at a time")
         let chunk: NextChunk = NextChunk(of: log, from: sequence)
         ahead[account] = chunk
         chunk.timer = clock.schedule(after: Self.patience, for: .account(account)) { [weak self, weak chunk] in
-            if self?.ahead[account] === chunk { self?.ahead[account] = nil }
+            if self?.ahead[account] === chunk { self?.ahead.removeValue(forKey: account)?.setAside() }
         }
         log.read(from: sequence, bytes: Self.chunkBytes.upperBound, for: account) { result in
             chunk.result = result

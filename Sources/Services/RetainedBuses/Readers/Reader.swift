@@ -26,8 +26,8 @@ final class Reader {
     var limits: [EventLimit]?
     /// The lost fields that it or its grant reads, until an event shows whether it misses them.
     var suspected: (own: [BrokenField], ofGrant: [BrokenField]) = ([], [])
-    /// How much its next read of the past asks the store for.
-    var chunkBytes: Int = PastReads.chunkBytes.lowerBound
+    /// How much its last read of the past has asked the store for, and the sequence behind what it has got.
+    var lastChunk: (bytes: Int, next: UInt64)?
     /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
     var oldest: (position: BusPosition, time: Timestamp)?
 
@@ -63,6 +63,13 @@ final class Reader {
     var grantFields: [BrokenField] {
         guard !isRevoked, progress.withdrawn == nil else { return [] }
         return progress.grantFields.filter { $0.lasts(under: grantTerms ?? $0.terms, in: nil) }
+    }
+
+    /// How much a read of the past asks the store for. It is less if the last chunk was dropped before its end.
+    func chunkBytes(from sequence: UInt64) -> Int {
+        let bounds: ClosedRange<Int> = PastReads.chunkBytes
+        guard let (bytes, next) = lastChunk else { return bounds.lowerBound }
+        return max(bounds.lowerBound, min(bounds.upperBound, sequence < next ? bytes / 2 : 2 * bytes))
     }
 
     func hasSameFilter(as other: FeedAttachment) -> Bool { record.attachment.filter == other.filter }

@@ -32,6 +32,23 @@ final class FeedScene {
         var refusal: FeedRefusal.Code? { result?.refusal }
     }
 
+    /// Counts and delays the operations of the store.
+    final class Disk {
+        private(set) var operations = 0
+        var latency = Duration.zero
+
+        func schedule(on clock: VirtualShard) -> (@escaping () -> Void) -> Void {
+            { [self] finish in
+                operations += 1
+                if latency == .zero {
+                    clock.post(finish)
+                } else {
+                    _ = clock.schedule(after: latency, for: .node, finish)
+                }
+            }
+        }
+    }
+
     private final class Nowhere: AccountPlaces {
         func place(of account: AccountID) -> AccountPlace { .outside }
     }
@@ -43,6 +60,7 @@ final class FeedScene {
         "{'Effect':'Allow','Principal':{'AWS':['\(team)','\(remote)']},'Action':'events:CreateSubscriber','Resource':'*'}"
 
     let clock = VirtualShard()
+    let disk = Disk()
     private(set) var store: MemoryStore
     private(set) var node: AssembledNode
     let bus: RetainedBusARN
@@ -60,7 +78,7 @@ final class FeedScene {
     static func json(_ text: String) -> String { text.replacing("'", with: "\"") }
 
     init(retentionDays: Int? = nil) throws {
-        store = MemoryStore(schedule: clock.post)
+        store = MemoryStore(schedule: disk.schedule(on: clock))
         node = Self.assemble(clock, store, seed: 1)
         var record = node.retainedBuses.newBus(named: "orders", of: Self.owner, region: "us-east-1")
         record.retentionDays = retentionDays
@@ -107,7 +125,7 @@ final class FeedScene {
         clock.crash()
         let rules = RestoreRules(services: StoredTable.ofServices, reader: nil) { _ in [Self.owner, Self.team] }
         let latest = try rules.latestState(of: store)
-        store = MemoryStore(earlier, schedule: clock.post)
+        store = MemoryStore(earlier, schedule: disk.schedule(on: clock))
         _ = try rules.carry(latest, into: store)
         var origins = StoreOrigins()
         origins.add(generator.next(), from: store.nextSequence())
