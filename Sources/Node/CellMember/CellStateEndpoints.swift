@@ -81,7 +81,7 @@ final class CellStateEndpoints {
         admin.reloads.last = lastReport
         serveSettings(admin)
         admin.tenants.keeper = self
-        admin.reloads.run = { [weak self] in self?.reload(overwrites: false, isConfirmed: $0, completion: $1) ?? false }
+        admin.reloads.run = { [weak self] in self?.reload(overwrites: false, with: $0, completion: $1) ?? false }
         admin.clusterEndpoints?.changeSharedRing = { [weak self] change, completion in
             self?.withState({ try $0.changeRing(change) }, then: completion)
         }
@@ -107,7 +107,10 @@ final class CellStateEndpoints {
             // The leader goes first: it authorizes the caller too, and reads its own files.
             let next = LeaderReply { [self] in reload(input, after: $0, reply) }
             var request: HTTPRequest = reply.head
-            if input.confirmed == true { request.body = JSONValue.object(["confirmed": .bool(true)]).bytes }
+            var consent: JSONObject = [:]
+            if input.confirmed == true { consent["confirmed"] = true }
+            if input.disown == true { consent["disown"] = true }
+            if !consent.members.isEmpty { request.body = JSONValue.object(consent).bytes }
             relay.pass(request, from: .admin, next)
         }
     }
@@ -119,16 +122,18 @@ final class CellStateEndpoints {
             return
         }
         let side = SideWork(eventLoop: setup.shard)
-        let isQueued = reload(overwrites: input.overwriteFrom != nil, isConfirmed: input.confirmed == true) { report in
+        let isQueued = reload(overwrites: input.overwriteFrom != nil, with: input.consent) { report in
             if let text = report.unconfirmed { return reply.refuse(text, status: TrustRefusal.unconfirmedStatus) }
             reply.send(on: side) { report.adding(leader: leader).view }
         }
         if !isQueued { reply.refuse(ReloadEndpoint.busy) }
     }
 
-    private func reload(overwrites: Bool, isConfirmed: Bool, completion: @escaping (ReloadReport) -> Void) -> Bool {
+    private func reload(overwrites: Bool, with consent: ReloadConsent, completion: @escaping (ReloadReport) -> Void)
+        -> Bool
+    {
         let completion = NIOLoopBound(completion, eventLoop: setup.shard)
-        return service?.reload(overwrites: overwrites, isConfirmed: isConfirmed) { [shard = setup.shard] report in
+        return service?.reload(overwrites: overwrites, with: consent) { [shard = setup.shard] report in
             shard.execute { completion.value(report) }
         } ?? false
     }

@@ -33,6 +33,12 @@ extension ConfigCommand {
         @Flag(help: "Do not ask before a change that causes an outage or a loss, or that undoes a later one.")
         var yes: Bool = false
 
+        @Flag(
+            help:
+                "Let go of the accounts that the identity file has dropped but cannot remove, such as moved ones. Their keys go on working."
+        )
+        var disown: Bool = false
+
         var groupOutput: GroupOutput { json ? .json : .text }
 
         func run(in group: LocalGroup) async throws {
@@ -72,6 +78,7 @@ extension ConfigCommand {
             var request = try ReloadInput(json: [:])
             // No plan has what a file may do only with consent, such as going back to an earlier version.
             request.confirmed = yes ? true : review.confirmation(for: client)
+            request.disown = disown ? true : nil
             if overwrite { request.overwriteFrom = .string(try member(at: client)) }
             let answer = try client.call(\.reload, request)
             for line in json ? [JSONValue.object(answer.json).text] : answer.lines { print(line) }

@@ -14,16 +14,24 @@ import Testing
         return moving
     }
 
-    @Test func aKeyThatLeavesTheFileOfAMovedAccountIsRefusedUntilThatReturns() throws {
+    /// A move by 0.6.0 has left no mark of the account.
+    @Test(arguments: [true, false]) func aKeyThatLeavesTheFileOfAMovedAccountIsRefusedUntilThatReturns(isMarked: Bool)
+        throws
+    {
         let (kept, dropped) = (try standby.addKey(first), try standby.addKey(first))
         try reload(standby)
         let moving = try moveAway(first)
+        if !isMarked {
+            let former = state
+            state.set("departed/\(first)", to: nil)
+            store.configure(try former.rowChanges(to: state)) { _ in }
+        }
         #expect(try reload(standby).invalid.isEmpty)
 
         try IdentityFile.edit(standby.identities) { $0.accounts[0].keys.removeAll { $0.id == dropped } }
         try reload(standby, .note)
         for intent in [FileInput.Intent.apply, .confirm] {
-            let refusals = Array(try reload(standby, intent).invalid.values)
+            let refusals = Array(try reload(standby, intent, disowns: true).invalid.values)
             #expect(refusals.count == 1 && refusals.allSatisfy { $0.contains("`busbar key delete \(dropped)`") })
         }
 
@@ -40,9 +48,11 @@ import Testing
         #expect(state.entries["identity/\(first)"] == nil)
 
         try IdentityFile.edit(standby.identities) { $0.accounts = [] }
-        let refusals = Array(try reload(standby).invalid.values)
-        #expect(refusals.count == 1 && refusals.allSatisfy { $0.contains("stays there with its keys") })
-        let verdict = try reload(standby, .confirm)
+        for intent in [FileInput.Intent.apply, .confirm, .confirm] {
+            let refusals = Array(try reload(standby, intent).invalid.values)
+            #expect(refusals.count == 1 && refusals.allSatisfy { $0.contains("stays there with its keys") })
+        }
+        let verdict = try reload(standby, disowns: true)
         #expect(verdict.applied == ["account \(first): no longer follows the identity file, and keeps its keys"])
         #expect(try verdict.invalid.isEmpty && reload(standby).invalid.isEmpty)
 

@@ -126,8 +126,10 @@ import Transport
         #expect(try keys(leader) == [ids[1]])
         #expect(!FileManager.default.fileExists(atPath: upgraded.directory + "/cell/baseline.json"))
         try IdentityFile.edit(upgraded.identities) { $0 = IdentityFile() }
-        #expect(try reload(upgraded).invalid.values.count { $0.contains("stays with its keys") } == 2)
-        let verdict = try reload(upgraded, .confirm)
+        for intent in [FileInput.Intent.apply, .confirm] {
+            #expect(try reload(upgraded, intent).invalid.values.count { $0.contains("stays with its keys") } == 2)
+        }
+        let verdict = try reload(upgraded, disowns: true)
         #expect(
             verdict.applied
                 == [first, second].map { "account \($0): no longer follows the identity file, and keeps its keys" }
@@ -159,7 +161,7 @@ import Transport
         try reload(standby)
         try own.write(to: URL(fileURLWithPath: standby.identities))
         #expect(try reload(standby).invalid.keys.sorted() == ["identity/\(first)"] && keys(leader) == [made, declared])
-        #expect(try reload(standby, .confirm).invalid.isEmpty && keys(leader) == [made, declared])
+        #expect(try reload(standby, .confirm, disowns: true).invalid.isEmpty && keys(leader) == [made, declared])
     }
 
     @Test(arguments: [nil, "", "{", #"{"version": 2, "accounts": []}"#])

@@ -19,7 +19,7 @@ extension CellState {
         return rows.compactMap { row in
             guard let before = former.entries[row].flatMap(Declaration.init), let path = IdentityKey(before.key),
                 path.isAccount, !path.isDeclared, before.applied != nil, declaration(of: before.key).applied == nil,
-                entries[before.key] != nil || entries[Self.departedPrefix + path.account] != nil
+                entries[before.key] != nil || hasDeparted(path.account)
             else { return nil }
             return path.account
         }
@@ -27,9 +27,14 @@ extension CellState {
 
     /// Whether a file changes or removes something that files have declared in an account which is now in another cell.
     func editsDepartedAccount(_ key: String, to value: String?) -> Bool {
-        guard let path: IdentityKey = IdentityKey(key), entries[Self.departedPrefix + path.account] != nil,
-            entries[path.root] == nil, let applied: String = declaration(of: key).applied
+        guard let path = IdentityKey(key), !path.isDeclared, entries[path.root] == nil,
+            let applied: String = declaration(of: key).applied
         else { return false }
-        return value != applied
+        return value != applied && hasDeparted(path.account)
+    }
+
+    /// A move by 0.6.0 has marked only the keys.
+    private func hasDeparted(_ account: String) -> Bool {
+        entries[Self.departedPrefix + account] != nil || hasMovedKeys(of: account)
     }
 }

@@ -24,6 +24,12 @@ extension CellState {
         StateEdit(key: "\(revokedPrefix)\(account)/\(secret)", value: deleted)
     }
 
+    /// Whether some key of an account has left with it, and has not returned.
+    func hasMovedKeys(of account: String) -> Bool {
+        let prefix: String = Self.tombstone("", of: account).key
+        return entries.contains { $0.value == Self.moved && $0.key.utf8.starts(with: prefix.utf8) }
+    }
+
     func isDeleted(_ secret: String, of account: String) -> Bool {
         entries[Self.tombstone(secret, of: account).key] == Self.deleted
     }

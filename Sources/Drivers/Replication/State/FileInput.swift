@@ -37,6 +37,8 @@ package struct FileInput: Codable, Equatable, Sendable {
     package var pendingSecrets: [String]?
     /// Whether a node of 0.5.0 or earlier has written the file. It then takes over nothing that commands have made.
     package var isWrittenByNode: Bool?
+    /// Whether the operator agrees that accounts which the file cannot remove leave it, and keep their keys.
+    package var disowns: Bool?
     /// Whether these are all differences.
     private(set) var isComplete: Bool = true
 

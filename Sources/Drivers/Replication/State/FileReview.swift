@@ -17,6 +17,8 @@ struct FileReview {
     /// The keys that the member's files add or change at the same time.
     private let arriving: Set<String>
     private let isEarlier: Bool
+    /// Whether the cell has never had this version of the file.
+    private let isNew: Bool
     /// Whether a file that the node used to write has been replaced by one with none of its accounts.
     private let isReplaced: Bool
     /// Whether it is a configuration without any account. That may be a template that has failed, so it deletes nothing.
@@ -37,6 +39,7 @@ struct FileReview {
         let versions: FileVersions = FileVersions(input.source, in: state)
         let removed: [String] = input.changes.filter { $0.value == nil }.keys.sorted(by: >)
         isEarlier = input.intent < .confirm && versions.isEarlier(input.digest)
+        isNew = !versions.digests.contains(input.digest)
         let isAdoptedAccount: (Declaration) -> Bool = { $0.isAdopted && IdentityKey($0.key)?.isAccount == true }
         isReplaced =
             removed.contains { isAdoptedAccount(state.declaration(of: $0)) }
@@ -52,7 +55,7 @@ struct FileReview {
         guard !isBlank || refusals.isEmpty else { return }
         isLatest =
             input.intent == .note
-            ? input.isComplete && !versions.digests.contains(input.digest)
+            ? input.isComplete && isNew
             : !isEarlier && !input.changes.isEmpty
     }
 
@@ -98,7 +101,7 @@ struct FileReview {
         if value == present { return remember(declaration, applied: value) }
         if value != nil, value == declaration.applied { return remember(declaration, applied: value) }
         guard input.intent > .note else { return }
-        if isUnknown, input.intent < .confirm {
+        if isUnknown, !isNew, input.intent < .confirm {
             return refuse(key, "not applied, because it was held back before the restore. \(Self.consent)")
         }
         guard let path = IdentityKey(key) else {
@@ -114,7 +117,7 @@ struct FileReview {
     }
 
     /// Refuses the edits that cannot reach their account, so that they do not pass for applied. They are offered again, and so apply if
-    /// a moved account returns. With consent, the file lets go of the account.
+    /// a moved account returns. A general confirmation does not end that, because scripts give it to revoke keys.
     private mutating func refusesUngoverned(_ key: String, _ value: String?) -> Bool {
         guard let path = IdentityKey(key) else { return false }
         let hasMoved: Bool = state.editsDepartedAccount(key, to: value)
@@ -130,16 +133,21 @@ struct FileReview {
                 path.isAccessKey
                 ? "Unless you have revoked the key there, run `busbar key delete \(path.name)` in that cell"
                 : "Make the change with a command"
-            refusals[key] = "not applied, because \(cause). \(remedy), and remove the account from the file"
+            refusals[key] =
+                "not applied, because \(cause). \(remedy). Then remove the account from the file, and run "
+                + "`busbar config reload --disown`"
             return true
         }
-        if input.intent >= .confirm {
+        if input.disowns == true {
             var declaration: Declaration = state.declaration(of: key)
             declaration.files[input.member] = nil
             remember(declaration, applied: nil)
             disowned.insert(key)
         } else if path.isAccount {
-            refusals[key] = "\(cause), so it stays \(hasMoved ? "there " : "")with its keys. \(Self.consent)"
+            let place: String = hasMoved ? " in that cell" : ""
+            refusals[key] =
+                "\(cause), so it stays \(hasMoved ? "there " : "")with its keys. To revoke them, run `busbar key delete ID` or "
+                + "`busbar tenant remove \(path.account)`\(place). To keep what is left, run `busbar config reload --disown`"
         }
         return true
     }

@@ -1,4 +1,5 @@
 import EventModel
+import NodeSettings
 import NodeSupport
 import SansIO
 
@@ -120,6 +121,10 @@ package struct ReloadInput: AdminBody {
     package var overwriteFrom: JSONValue?
     /// Whether to apply changes that cause an outage or a loss.
     package var confirmed: Bool?
+    /// Whether accounts that the identity file cannot remove may leave it, and keep their keys.
+    package var disown: Bool?
+
+    package var consent: ReloadConsent { ReloadConsent(isConfirmed: confirmed == true, disowns: disown == true) }
 
     package static func object(in request: HTTPRequest) -> JSONObject? {
         request.mediaType.is("application/json") ? request.jsonBody ?? [:] : nil

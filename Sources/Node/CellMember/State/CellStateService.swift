@@ -15,7 +15,7 @@ final class CellStateService: @unchecked Sendable {
 
     private struct Reload: Sendable {
         var occasion: MemberState.Occasion
-        var isConfirmed: Bool
+        var consent: ReloadConsent
         var completion: @Sendable (ReloadReport) -> Void
     }
 
@@ -60,11 +60,11 @@ final class CellStateService: @unchecked Sendable {
     @discardableResult
     func reload(
         overwrites: Bool = false,
-        isConfirmed: Bool = false,
+        with consent: ReloadConsent = .init(),
         completion: @escaping @Sendable (ReloadReport) -> Void = { _ in }
     ) -> Bool {
         let result = work.continuation.yield(
-            Reload(occasion: overwrites ? .overwrite : .reload, isConfirmed: isConfirmed, completion: completion)
+            Reload(occasion: overwrites ? .overwrite : .reload, consent: consent, completion: completion)
         )
         if case .enqueued = result { return true }
         return false
@@ -144,7 +144,7 @@ final class CellStateService: @unchecked Sendable {
         var report = ReloadReport(time: .system)
         var plan: CellChange.Plan?
         do {
-            (report, plan) = try await withState { try $0.reload(for: occasion, isConfirmed: reload.isConfirmed) }
+            (report, plan) = try await withState { try $0.reload(for: occasion, with: reload.consent) }
             let isKnown = try await withState { $0.state != nil }
             if !isKnown { _ = try await exchangeWithAnyLeader(&report) }
             var response = try await exchangeWithAnyLeader(&report)

@@ -35,8 +35,8 @@ final class MemberState {
     let log: Logger
     private(set) var local: MemberReload
     private var due: Occasion = .start
-    /// Whether the operator has agreed to the harm that the present reload does.
-    private var isConfirmed: Bool = false
+    /// That of the present reload.
+    private var consent: ReloadConsent = .init()
     /// False while the leader runs 0.5.0, which only takes plain edits.
     var leaderTakesInputs: Bool = true
     /// The commands in the last request.
@@ -67,10 +67,10 @@ final class MemberState {
     }
 
     /// Applies the node's own settings, and reads what the next submission will have.
-    func reload(for occasion: Occasion, isConfirmed: Bool = false) throws -> (
+    func reload(for occasion: Occasion, with consent: ReloadConsent = .init()) throws -> (
         report: ReloadReport, plan: CellChange.Plan?
     ) {
-        self.isConfirmed = isConfirmed
+        self.consent = consent
         var report = ReloadReport(time: .system)
         let reading = local.run(&report)
         files.configuration = local.configuration
@@ -100,7 +100,7 @@ final class MemberState {
     /// Neither an overwrite nor a confirmation holds later, when the cell may have changed.
     func endReload() {
         due = min(due, .reload)
-        isConfirmed = false
+        consent = ReloadConsent()
     }
 
     /// The revocation lists in this member's files that the cell lacks.
@@ -123,13 +123,13 @@ final class MemberState {
         guard let state else { return StateRequest(submission: standing) }
         if fingerprint != presentFingerprint || nextCheck.map({ $0 <= .now }) == true { try refresh() }
         var submission = standing
-        submission.isConfirmed = isConfirmed ? true : nil
+        submission.isConfirmed = consent.isConfirmed ? true : nil
         // The first leader's files begin the state.
         let isInitialized: Bool = state.origin(members: memberIDs) == .own
         var inputs: [FileInput] = isInitialized ? notes : []
         submitted = []
         if due != .idle {
-            if isInitialized { inputs = files.inputs(intents, for: state) }
+            if isInitialized { inputs = files.inputs(intents, for: state, disowns: consent.disowns) }
             let waiting: [IdentityCommand] = waitingCommands().filter { leaderTakesInputs || !$0.needsUpgrade }
             submitted = Array(waiting.filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
             submission.edits = files.edits.filter { $0.key == EntryKind.ringKey }
@@ -161,7 +161,7 @@ final class MemberState {
     }
 
     private var intents: [FileSource: FileInput.Intent] {
-        let own: FileInput.Intent = isConfirmed ? .confirm : .apply
+        let own: FileInput.Intent = consent.isConfirmed ? .confirm : .apply
         let configured: FileInput.Intent = due == .overwrite ? .overwrite : due == .reload ? own : .note
         var intents: [FileSource: FileInput.Intent] = [.identities: own, .accounts: configured, .settings: configured]
         // An earlier file only suspends, so it needs no majority.

@@ -95,10 +95,10 @@ struct NodeReload: Sendable {
 
     /// Reloads, and writes to the log what was applied, what was refused and what needs a restart. Harmful edits of the
     /// shared settings, and those of an earlier file, are held back unless they are confirmed.
-    mutating func run(isConfirmed: Bool = false) async -> ReloadReport {
+    mutating func run(with consent: ReloadConsent = .init()) async -> ReloadReport {
         let prepared = try? await NIOThreadPool.singleton.runIfActive { [self] in
             var next = self
-            let work = next.prepare(isConfirmed: isConfirmed)
+            let work = next.prepare(with: consent)
             return (next, work)
         }
         guard let (next, done) = prepared else {
@@ -135,15 +135,15 @@ struct NodeReload: Sendable {
         return report
     }
 
-    private mutating func prepare(isConfirmed: Bool) -> Work {
+    private mutating func prepare(with consent: ReloadConsent) -> Work {
         var report = ReloadReport(time: .system)
         // First, because a new certificate may cover new accounts.
         var next: SingleNodeSettings = shared
         var held: [ReloadRefusal] = []
         let reading = local.run(&report) { [self] reading in
             var reading: ConfigurationFile.Reading = reading
-            if !isConfirmed { held = refusals(in: reading) }
-            next.take(reading, isConfirmed: isConfirmed, except: held.compactMap(\.entry), at: .system)
+            if !consent.isConfirmed { held = refusals(in: reading) }
+            next.take(reading, isConfirmed: consent.isConfirmed, except: held.compactMap(\.entry), at: .system)
             _ = next.apply(to: &reading.configuration)
             return reading
         }
@@ -154,7 +154,7 @@ struct NodeReload: Sendable {
         if let reading, reading.isSound("offsite") {
             report.applied += settings.take(["offsite"], from: reading.configuration.settings)
         }
-        takeIdentities(isConfirmed: isConfirmed, &report)
+        takeIdentities(with: consent, &report)
         let links = reading.map { applySettings(of: $0, &report) } ?? Links()
         let changed = reading.flatMap { applyServices(of: $0, &report) }
         var missed: ScheduleSettings.Missed?
@@ -183,12 +183,13 @@ struct NodeReload: Sendable {
 
     var tables: AccountTables { AccountTables(shared.marking(identities.accounts), quotas: quotas) }
 
-    mutating func takeIdentities(isConfirmed: Bool, _ report: inout ReloadReport) {
+    mutating func takeIdentities(with consent: ReloadConsent, _ report: inout ReloadReport) {
         let former: CellState = identities.state
         var next: SingleNodeIdentities = identities
         do {
             try next.take(
-                isConfirmed ? .confirm : .apply,
+                consent.isConfirmed ? .confirm : .apply,
+                disowns: consent.disowns,
                 at: .system,
                 covers: local.coverage,
                 hasData: node.dataCheck()

@@ -9,7 +9,7 @@ import UnixSignals
 /// Runs the reloads of a single node and the commands about its settings, one after the other. SIGHUP asks for a reload too.
 package struct ReloadService: Service {
     private enum Request: Sendable {
-        case reload(isConfirmed: Bool, @Sendable (ReloadReport) -> Void)
+        case reload(ReloadConsent, @Sendable (ReloadReport) -> Void)
         case tenants(SingleNodeTenants.Work)
         case read(CheckedContinuation<SettingsSnapshot, any Error>)
         case plan(SettingsCommand?, CheckedContinuation<ChangePlan, any Error>)
@@ -36,7 +36,7 @@ package struct ReloadService: Service {
         try await node.eventLoop.submit { connect(asked) }.get()
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
-                let hangUp: Request = .reload(isConfirmed: false) { _ in }
+                let hangUp: Request = .reload(ReloadConsent()) { _ in }
                 if EarlySignals.askForReload { asked.yield(hangUp) }
                 await shutdown.cancelling { for await _ in signals { asked.yield(hangUp) } }
                 asked.finish()
@@ -65,12 +65,12 @@ package struct ReloadService: Service {
         -> ReloadReport?
     {
         switch request {
-        case .reload(let isConfirmed, let completion):
+        case .reload(let consent, let completion):
             if let last {
                 completion(last)
                 return nil
             }
-            let report: ReloadReport = await ServiceManager.own.reloading { await reload.run(isConfirmed: isConfirmed) }
+            let report: ReloadReport = await ServiceManager.own.reloading { await reload.run(with: consent) }
             completion(report)
             return report
         case .tenants(let work): await work(&reload)
@@ -97,10 +97,10 @@ package struct ReloadService: Service {
     private func connect(_ asked: AsyncStream<Request>.Continuation) {
         let eventLoop: any EventLoop = node.eventLoop
         let enqueue: @Sendable (Request) -> Bool = { if case .enqueued = asked.yield($0) { true } else { false } }
-        node.core.value.admin.reloads.run = { isConfirmed, completion in
+        node.core.value.admin.reloads.run = { consent, completion in
             let completion = NIOLoopBound(completion, eventLoop: eventLoop)
             return enqueue(
-                .reload(isConfirmed: isConfirmed) { report in eventLoop.execute { completion.value(report) } }
+                .reload(consent) { report in eventLoop.execute { completion.value(report) } }
             )
         }
         let endpoints: SettingsEndpoints = SettingsEndpoints(on: eventLoop) {

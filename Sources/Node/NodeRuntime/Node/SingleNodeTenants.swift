@@ -75,7 +75,7 @@ extension NodeReload {
             let (next, taken) = try await NIOThreadPool.singleton.runIfActive { [self] in
                 var next: NodeReload = self
                 var taken: ReloadReport = ReloadReport(time: .system)
-                next.takeIdentities(isConfirmed: false, &taken)
+                next.takeIdentities(with: ReloadConsent(), &taken)
                 return (next, taken)
             }
             self = next

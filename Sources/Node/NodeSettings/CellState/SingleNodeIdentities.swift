@@ -60,6 +60,7 @@ package struct SingleNodeIdentities: Sendable {
     /// Applies the edits of the files, and then the waiting commands.
     package mutating func take(
         _ intent: FileInput.Intent,
+        disowns: Bool = false,
         at time: Timestamp,
         covers: @escaping (AccountID) -> Bool,
         hasData: @escaping (String) -> Bool
@@ -73,7 +74,12 @@ package struct SingleNodeIdentities: Sendable {
             copy: try copied?.entries()
         )
         let ports: IdentityPorts = files.ports(covers: covers, hasData: hasData)
-        let inputs: [FileInput] = files.inputs([.identities: intent, .accounts: intent], for: state, standsAlone: true)
+        let inputs: [FileInput] = files.inputs(
+            [.identities: intent, .accounts: intent],
+            for: state,
+            standsAlone: true,
+            disowns: disowns
+        )
         var refused: [String: String] = state.take(inputs, by: "the file", at: time, ports)
         // The accounts with which a node begins are no change.
         if !former.hasAdoptedFiles { state.set(SettingChange.identitiesKey, to: nil) }

@@ -27,9 +27,12 @@ extension StateFiles {
     }
 
     /// What the cell has not dealt with in some sources. `standsAlone` is for the files of a single node or of a cell's first leader.
-    package func inputs(_ intents: [FileSource: FileInput.Intent], for state: CellState, standsAlone: Bool = false)
-        -> [FileInput]
-    {
+    package func inputs(
+        _ intents: [FileSource: FileInput.Intent],
+        for state: CellState,
+        standsAlone: Bool = false,
+        disowns: Bool = false
+    ) -> [FileInput] {
         FileSource.allCases.compactMap { source in
             guard let intent = intents[source], let file = entries(of: source, for: state) else { return nil }
             var input: FileInput? = FileInput(source, of: configuration.node, entries: file, intent: intent, for: state)
@@ -37,6 +40,7 @@ extension StateFiles {
                 first(source, file, for: state, standsAlone: standsAlone)
             }
             if source == .identities, identities.cellVersion != nil { input?.isWrittenByNode = true }
+            if source == .identities, disowns { input?.disowns = true }
             if source == .accounts, !unusedKeys.isEmpty {
                 input?.pendingSecrets = unusedKeys.subtracting(DeclaredEntries.digests(in: state.entries))
                     .compactMap(secrets.bareDigest(ofDeclared:)).sorted()

@@ -77,14 +77,15 @@ class TwoMembers {
     }
 
     @discardableResult
-    func reload(_ member: Member, _ intent: FileInput.Intent = .apply) throws -> StateVerdict {
+    func reload(_ member: Member, _ intent: FileInput.Intent = .apply, disowns: Bool = false) throws -> StateVerdict {
         try member.files.read(against: state)
         var submission = StateSubmission()
         submission.traits = leader.files.traits
         if state.origin(members: members) == .own {
             submission.inputs = member.files.inputs(
                 [.identities: intent, .accounts: intent, .settings: intent],
-                for: state
+                for: state,
+                disowns: disowns
             )
         }
         submission.commands = try member.files.queue.commands()
