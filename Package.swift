@@ -241,7 +241,7 @@ let modules: [Target] = [
     library(.apis, "LogsAPI", ["Logs", "ServiceHosting"]),
     library(.apis, "PipesAPI", ["Logs", "Pipes", "ServiceHosting"]),
     library(.apis, "QueuesAPI", ["AWSWire", "Checksums", "KeyManagement"]),
-    library(.apis, "Rollouts", ["EventsAPI", "QueuesAPI", "SourcesAPI", "TemplateTree", "Trust"]),
+    library(.apis, "Rollouts", ["AccessReview", "EventsAPI", "QueuesAPI", "SourcesAPI", "TemplateTree", "Trust"]),
     library(.apis, "SchedulerAPI", ["AWSWire", "Router"]),
     library(.apis, "ServiceHosting", ["AWSWire", "Polling", "Sessions"]),
     library(.apis, "SourcesAPI", ["Brokers", "ServiceHosting", "WebhookSources"]),

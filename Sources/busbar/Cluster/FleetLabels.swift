@@ -21,11 +21,14 @@ extension EdgeCommand {
         @Flag(help: "Print the result as a JSON object.")
         var json: Bool = false
 
+        @Flag(help: "Do not ask if the edge's template then gives further access.")
+        var yes: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
             let input = try EdgeLabelsInput.with { ($0.name, $0.labels) = (name, labels) }
-            try node.client().call(\.labelEdge, input).show(isJSON: json)
+            try input.send(to: node.client(), yes: yes).show(isJSON: json)
         }
     }
 
@@ -46,11 +49,14 @@ extension EdgeCommand {
         @Flag(help: "Print the result as a JSON object.")
         var json: Bool = false
 
+        @Flag(help: "Do not ask if the edge's template then gives further access.")
+        var yes: Bool = false
+
         @OptionGroup var node: AdminOptions
 
         func run() async throws {
             let input = try EdgeLabelsInput.with { ($0.name, $0.variables) = (name, variables) }
-            try node.client().call(\.labelEdge, input).show(isJSON: json)
+            try input.send(to: node.client(), yes: yes).show(isJSON: json)
         }
     }
 }
@@ -78,6 +84,18 @@ struct InvitedLabels: ParsableArguments {
         var input = try EdgeLabelsInput.with { ($0.name, $0.invited) = (name, true) }
         (input.labels, input.variables) = (label, variables)
         FleetCommand.warn(try client.call(\.labelEdge, input).warnings)
+    }
+}
+
+extension EdgeLabelsInput {
+    /// Makes the change, after consent if it gives access on the edge.
+    fileprivate func send(to client: AdminClient, yes: Bool) throws -> EdgeLabelsView {
+        do { return try client.call(\.labelEdge, self) } catch let refusal as AdminClient.Unconfirmed {
+            try Confirmation.review(gains: refusal.description.split(separator: "\n").map(String.init), yes: yes)
+            var agreed: EdgeLabelsInput = self
+            agreed.confirmed = true
+            return try client.call(\.labelEdge, agreed)
+        }
     }
 }
 

@@ -14,9 +14,15 @@ extension Confirmation {
         case .apply:
             return
         case .needsConsent(let gains):
-            try ask(consequences: gains.map { "Gain: \($0)." }, question: "Give this access?", yes: yes)
+            try review(gains: gains, yes: yes)
         case .refuse(let reasons):
             throw Refused(reasons: reasons)
         }
+    }
+
+    /// The same for the ``AccessChange/gains`` that another process has found.
+    static func review(gains: [String], yes: Bool) throws {
+        guard !gains.isEmpty else { return }
+        try ask(consequences: gains.map { "Gain: \($0)." }, question: "Give this access?", yes: yes)
     }
 }

@@ -58,7 +58,9 @@ equal(json.loads(hub.run("busbar fleet show shops"))["queues"], [{"QueueName": "
 part("a variable that looks like a number is warned of")
 write(good.replace("source: [till]", 'detail: {till: ["${var.b}"]}'))
 says(f"{APPLY} --yes", "line 7: ${var.b} becomes a string", "(for the edge shop)", "complete: 1 current")
-says("busbar edge set shop b=3", "warning: template shops, line 7: ${var.b} becomes a string")
+says("busbar edge set shop b=3 < /dev/null", "Gain: arn:aws:events:us-east-1:111122223333:event-bus/default gets the events of rule", "add --yes", fails=True)
+says("busbar edge set shop", "variables: b=2")
+says("busbar edge set shop b=3 --yes", "warning: template shops, line 7: ${var.b} becomes a string")
 
 part("a stopped rollout survives a restart, and is rolled back")
 write(good + "  - {Name: lost, EventBusName: missing, EventPattern: {source: [a]}}\n")

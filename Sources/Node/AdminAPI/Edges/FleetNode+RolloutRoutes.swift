@@ -1,3 +1,4 @@
+import AccessReview
 import Enrollment
 import EventModel
 import NodeCluster
@@ -6,6 +7,7 @@ import NodeSupport
 import Rollouts
 import Router
 import SansIO
+import Trust
 
 /// `/fleet` and `/edges/labels` of the admin API.
 extension FleetNode {
@@ -65,20 +67,50 @@ extension FleetNode {
     }
 
     private func edit(_ input: EdgeLabelsInput, _ reply: AdminReply<EdgeLabelsView>) throws {
-        let service = try requireRollouts().service
+        let (service, plan) = try requireRollouts()
         let parse = { (texts: [String]?) throws -> [String: String?] in
             guard texts?.count ?? 0 <= 1_000 else { throw AdminRefusal("there are too many labels or variables") }
             do { return try FleetPairs.parse(texts ?? [], mayRemove: true) } catch { throw Self.refusal(error) }
         }
         let (labels, variables) = (try parse(input.labels), try parse(input.variables))
-        service.make(.edit(edge: input.name, labels: labels, variables: variables, isInvited: input.invited == true)) {
+        let change: FleetChange = .edit(
+            edge: input.name,
+            labels: labels,
+            variables: variables,
+            isInvited: input.invited == true
+        )
+        guard input.confirmed != true else { return Self.make(change, of: input.name, with: service, reply) }
+        side.run { [name = input.name, roster = service.snapshot()] in
+            Result { try plan.access(on: name, after: change, roster()).gains }
+        } then: { result in
+            switch result {
+            case .failure(let error): reply.refuse(Self.refusal(error))
+            case .success(let gains) where gains.isEmpty: Self.make(change, of: input.name, with: service, reply)
+            case .success(let gains):
+                let rest: Int = gains.count - Self.mostGains
+                let lines: [String] =
+                    gains.prefix(Self.mostGains) + (rest > 0 ? ["\(rest) more, which `busbar fleet show` has"] : [])
+                reply.refuse(lines.joined(separator: "\n"), status: TrustRefusal.unconfirmedStatus)
+            }
+        }
+    }
+
+    private static let mostGains: Int = 100
+
+    private static func make(
+        _ change: FleetChange,
+        of name: String,
+        with service: RolloutService,
+        _ reply: AdminReply<EdgeLabelsView>
+    ) {
+        service.make(change) {
             let warnings: [String]
             do { warnings = try $0.get().warnings } catch { return reply.refuse(Self.refusal(error)) }
-            let edge = service.plan?.edges[input.name]
+            let edge = service.plan?.edges[name]
             let view = EdgeLabelsView(
                 labels: FleetPairs.texts(edge?.labels ?? [:]),
                 variables: FleetPairs.texts(edge?.variables ?? [:]),
-                template: service.plan?.standing(of: input.name)?.template,
+                template: service.plan?.standing(of: name)?.template,
                 warnings: warnings.isEmpty ? nil : warnings
             )
             reply.send(view)

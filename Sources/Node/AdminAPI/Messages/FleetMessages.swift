@@ -18,12 +18,16 @@ package struct FleetInput: AdminBody {
 
 package struct EdgeLabelsInput: AdminBody {
     package static let usage: String =
-        usage(#"{"name": EDGE}, optionally with "labels" and "variables" as ["KEY=VALUE" or "KEY-"], and "invited""#)
+        usage(
+            #"{"name": EDGE}, optionally with "labels" and "variables" as ["KEY=VALUE" or "KEY-"], "invited" and "confirmed""#
+        )
     package static let isClosed: Bool = true
     package var name: String
     package var labels, variables: [String]?
     /// Accepts a name that is not enrolled yet.
     package var invited: Bool?
+    /// Whether the edge may get the access that its template then gives. Without it, the error has a line for each gain.
+    package var confirmed: Bool?
 }
 
 package struct EdgeLabelsView: AdminView {
