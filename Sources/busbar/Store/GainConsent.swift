@@ -6,7 +6,7 @@ final class GainConsent {
     private let yes: Bool
     private var agreed: Set<String> = []
 
-    /// For work that cannot stop to ask, or whose copy never serves. It only prints the gains.
+    /// For work whose copy does not serve without another review. It only prints the gains.
     static var reporting: GainConsent { GainConsent(yes: true) }
 
     init(yes: Bool) { self.yes = yes }
@@ -14,11 +14,13 @@ final class GainConsent {
     /// Notes the gains of a plan to which the operator has agreed.
     func note(_ plan: ChangePlan) { agreed.formUnion(plan.lines) }
 
-    func review(_ change: AccessChange) throws {
+    func review(_ change: AccessChange) throws { try review(gains: change.gains) }
+
+    func review(gains: [String]) throws {
         var plan: ChangePlan = .init()
-        plan.add(gains: change.gains)
+        plan.add(gains: gains)
         guard !agreed.isSuperset(of: plan.lines) else { return }
-        try Confirmation.review(change, yes: yes)
+        try Confirmation.review(gains: gains, yes: yes)
         note(plan)
     }
 }

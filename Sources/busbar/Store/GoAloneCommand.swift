@@ -36,7 +36,7 @@ struct GoAloneCommand: AsyncParsableCommand {
     @Flag(help: "With --revoke-others: stop and start the systemd units, and wait until the cells serve.")
     var start: Bool = false
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not ask, also not if the member has access that was taken away later.")
     var yes: Bool = false
 
     @Option(help: "The node's configuration file. With --revoke-others, the default is all cells of this machine.")
@@ -76,7 +76,7 @@ struct GoAloneCommand: AsyncParsableCommand {
         // The store takes the bucket's access only once the operator has agreed.
         let stored: CellState = try Self.state(after: Self.requireLog(in: node.dataDirectory), in: node.store)
         try Confirmation.review(Self.plan(for: node, leaving: stored), question: "Continue alone?", yes: yes)
-        let later = LaterAccess(in: node.dataDirectory, config: config, node: node, consent: .reporting)
+        let later = LaterAccess(in: node.dataDirectory, config: config, node: node, consent: GainConsent(yes: yes))
         let lines = try Self.leaveCell(node.store, taking: later) { state in
             try CellDirectory.noteStandby(in: node.dataDirectory)
             try Self.renewStore(of: node)
@@ -154,6 +154,8 @@ struct GoAloneCommand: AsyncParsableCommand {
             return try CellState(rows: store.stateRows())
         } catch let error as StoreError {
             throw failure(error.message)
+        } catch  where error is Confirmation.Declined || error is ValidationError {
+            throw failure("the node must not serve without consent to this access: run the command again, with --yes")
         }
     }
 

@@ -83,7 +83,7 @@ struct GoAloneRun {
             print("\(name) is the only member of cell \(survivor.node.cell) already.")
         } else {
             if start { try systemctl("stop", survivor) }
-            let kept: [String] = try survivor.leave()
+            let kept: [String] = try survivor.leave(with: GainConsent(yes: yes))
             let advice: String = kept.isEmpty ? "" : " Remove \(kept.joined(separator: " and ")) when all is well."
             print("\(name) is now the only member of cell \(survivor.node.cell).\(advice)")
         }

@@ -113,14 +113,14 @@ struct GoAloneSurvivor {
     private var target: String { URL(fileURLWithPath: file).resolvingSymlinksInPath().path }
 
     /// Makes the stopped node the founder of its cell. Each step can be repeated. Returns what may be deleted later.
-    func leave() throws -> [String] {
+    func leave(with consent: GainConsent) throws -> [String] {
         let edited: [UInt8]? = try editedConfiguration()
         var files: StateFiles = try StateFiles(loaded)
         let recovery: RecoveryProgress? = try revocation()
         try asOwner {
             let begin: () throws -> Void = { try GoAloneProgress(others: others).write(in: data) }
             if CellDirectory.exists(in: data) {
-                let later = LaterAccess(in: data, config: file, node: node, consent: .reporting)
+                let later = LaterAccess(in: data, config: file, node: node, consent: consent)
                 _ = try GoAloneCommand.leaveCell(node.store, taking: later, willChange: begin) { state in
                     try CellDirectory.noteStandby(in: data)
                     try GoAloneCommand.renewStore(of: node)

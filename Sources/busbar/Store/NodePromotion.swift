@@ -71,7 +71,10 @@ struct NodePromotion {
         }
         let marker: Unpromoted? = try Unpromoted(in: data)
         if let marker { try review(marker) }
-        if let marker, marker.promotingTo == nil { try carryAccess(to: marker) }
+        if let marker, marker.promotingTo == nil {
+            try gains.review(gains: FollowerGains(in: data).all())
+            try carryAccess(to: marker)
+        }
         let outcome: CellPromotion.Outcome = try await Self.decide(promotion, in: backup.repository, id: id)
         do { try warn(after: marker, backup) } catch {
             StandardStreams.say("warning: the promotion is complete, but the bucket cannot be compared: \(error)")

@@ -134,7 +134,7 @@ final class OffsiteBackup {
                 warn: { StandardStreams.say("warning: \($0)") }
             ).settle
         let later = LaterAccess(in: store.directory, config: config, node: node, consent: consent)
-        restore.review = consent.review
+        restore.review = consent.review(_:)
         restore.laterAccess = { latest, time in
             let found: LaterAccess.Found? = later.replacedState(of: latest, after: time)
             if let found { StandardStreams.say(LaterAccess.line(about: found)) }

@@ -24,6 +24,9 @@ extension RestoreCommand {
         guard !follow || until == nil else {
             throw ValidationError("--follow excludes --until; `busbar promote` ends it")
         }
+        guard !follow || !yes else {
+            throw ValidationError("--follow never asks; give --yes to `busbar promote`")
+        }
     }
 
     func runOffsite() throws {

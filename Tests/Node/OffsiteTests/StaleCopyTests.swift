@@ -1,3 +1,4 @@
+import EventModel
 import Foundation
 import NodeSettings
 import SansIO
@@ -20,9 +21,9 @@ import Testing
     }
 
     /// Goes back to the start on another machine, and promotes that copy, which never uploads a checkpoint.
-    private func promoteElsewhere() throws {
+    private func promoteElsewhere(at time: Timestamp? = nil) throws {
         let other = rig.folder + "/other"
-        _ = try rig.restore(into: other).restore(until: start)
+        _ = try rig.restore(into: other).restore(until: time ?? start)
         let site = DirectorySite(rig.configuration(other)) { [rig] in
             CellSuccession(cell: "hub", incarnation: $0, time: rig.now)
         }
@@ -52,6 +53,28 @@ import Testing
             rig.bucket.setFaults { _ in nil }
         }
         #expect(try rig.contents() == (["one"], [:]) && rig.published() == start && !lags())
+    }
+
+    @Test func aFollowerKeepsItsGainsForThePromotion() throws {
+        let tagged = "queue/us-east-1/111111111111/q"
+        let policy =
+            #"{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:*","Resource":"*","#
+            + #""Condition":{"StringEquals":{"aws:ResourceTag/team":"a","aws:PrincipalAccount":"111111111111"}}}}"#
+        try rig.write([tagged: #"{"tags":{"team":"a"},"attributes":{"Policy":\#(JSONValue.string(policy).text)}}"#])
+        let earlier = rig.now
+        try rig.write([tagged: nil])
+        try promoteElsewhere(at: earlier)
+        var request: PromotionLock?
+        try rig.restore().follow {
+            request = try? PromotionLock.request(in: rig.data)
+        } reached: { _ in
+        }
+        #expect(request != nil)
+        request = nil
+        try rig.restore().catchUpForPromotion()
+        #expect(try FollowerGains(in: rig.data).all().map { $0.contains("by the tag team=a") } == [true])
+        _ = try rig.restore().restore(until: start)
+        #expect(try FollowerGains(in: rig.data).all() == [])
     }
 
     @Test func aRevocationAfterTheBranchReachesAPromotion() throws {

@@ -19,13 +19,7 @@ struct CellAccounts: Sendable {
         let entries: [String: String] = state.entries
         // A restore can put later tombstones beside earlier keys.
         let deleted: Set<String> = Set(state.deletedSecrets.values.joined())
-        func isMarked(_ prefix: String, _ key: NodeConfiguration.Key) -> Bool {
-            entries[prefix + EntryPath.escaped(key.id)] != nil
-        }
-        declared = try DeclaredEntries.decode(entries).replacingSecrets { key in
-            guard !deleted.contains(key.secret), !isMarked(CellState.inactivePrefix, key),
-                !isMarked(Suspension.keyPrefix, key)
-            else { return nil }
+        declared = try state.configuredAccounts(without: deleted).replacingSecrets { key in
             let secret: String? = secrets.secret(digest: key.secret, in: entries)
             if secret == nil {
                 problems[.settings] = "it lacks the secret of access key \(key.id)"
@@ -40,7 +34,7 @@ struct CellAccounts: Sendable {
             try decodeIdentities(entries, secrets)
             identities = identities.replacingSecrets { key in
                 let isDeleted: Bool = !deleted.isEmpty && deleted.contains(MemberSecrets.digest(of: key))
-                return isDeleted || isMarked(Suspension.keyPrefix, key) ? nil : key.secret
+                return isDeleted || state.isMarked(Suspension.keyPrefix, key) ? nil : key.secret
             }
         }
         join()
@@ -88,5 +82,26 @@ struct CellAccounts: Sendable {
             identities = accounts
             errors = remaining
         }
+    }
+}
+
+extension CellState {
+    /// The accounts of the configuration, with the keys and rights that are in force. The keys have digests in place of their secrets.
+    package func configuredAccountsInForce() throws -> [NodeConfiguration.Account] {
+        var accounts: [NodeConfiguration.Account] = try configuredAccounts(without: Set(deletedSecrets.values.joined()))
+        try SuspendedPrincipals(in: self).apply(to: &accounts)
+        return accounts
+    }
+
+    /// Leaves out the keys that are inactive or suspended, or have one of the `deleted` digests.
+    fileprivate func configuredAccounts(without deleted: Set<String>) throws -> [NodeConfiguration.Account] {
+        try DeclaredEntries.decode(entries).replacingSecrets { key in
+            let isOff: Bool = isMarked(Self.inactivePrefix, key) || isMarked(Suspension.keyPrefix, key)
+            return isOff || deleted.contains(key.secret) ? nil : key.secret
+        }
+    }
+
+    fileprivate func isMarked(_ prefix: String, _ key: NodeConfiguration.Key) -> Bool {
+        entries[prefix + EntryPath.escaped(key.id)] != nil
     }
 }

@@ -101,7 +101,7 @@ extension IdentityFile.Principal {
     }
 
     /// The principal without its keys; nil when it is neither user nor role.
-    var declaration: PrincipalDeclaration? {
+    package var declaration: PrincipalDeclaration? {
         guard let kind = PrincipalDeclaration.Kind(rawValue: kind) else { return nil }
         var declaration = PrincipalDeclaration(kind: kind, name: name, path: path)
         declaration.tags = tags.sorted { $0.key < $1.key }.map { Tag(key: $0.key, value: $0.value) }

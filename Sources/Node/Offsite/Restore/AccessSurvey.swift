@@ -1,5 +1,6 @@
 import AccessPolicy
 import AccessReview
+import Authorization
 import Backups
 import EventModel
 import IAM
@@ -19,30 +20,32 @@ package struct AccessSurvey {
     package private(set) var access: StoredAccess = .init()
     /// The policies that may test tags, in lower case.
     private var policies: [String] = []
+    /// The accounts, with their organizations.
+    private var places: [AccountID: OrganizationPlace?] = [:]
 
     /// That of an identity file alone.
     package init(of identities: IdentityFile) {
         for account in identities.accounts {
             guard let id = AccountID(account.id) else { continue }
+            addAccount(id, in: account.organization.map { OrganizationPlace(id: $0.id, paths: $0.paths) })
             addKeys(account.keys, of: "account \(id)", in: id)
             for principal in account.principals {
-                let holder: String = "\(principal.kind) \(principal.name) of account \(id)"
-                addKeys(principal.keys, of: holder, in: id)
-                addPolicies(principal.policies, of: holder, in: id)
-                addTags(principal.tags.map { Tag(key: $0.key, value: $0.value) }, of: holder, in: id)
-                if let trust = principal.trust { addTrust(trust, of: holder, in: id) }
-                if let boundary = principal.boundary { addBoundary(boundary, of: holder, in: id) }
+                addKeys(principal.keys, of: "\(principal.kind) \(principal.name) of account \(id)", in: id)
+                if let declaration = principal.declaration { addRights(of: declaration, in: id) }
             }
         }
     }
 
-    /// Without the root key, it knows only the declared identities, and which IAM access keys exist.
+    /// Without the root key, it knows only the declared identities, the guardrails, and which IAM access keys exist.
     init(in rows: RestoredRows) throws {
         var entries: [ConfigurationEntry] = []
         for key in ["identity/", "cell-state/"].flatMap(rows.keys) {
             entries.append(ConfigurationEntry(key: key, value: try rows.bytes(key, at: .latest) ?? [], revision: 1))
         }
-        self.init(of: try StoredIdentities(rows: entries).inForce)
+        let identities = try StoredIdentities(rows: entries)
+        self.init(of: try identities.inForce)
+        for account in try identities.configured { addConfigured(account) }
+        access.merge(try RestrictionSurvey(in: rows, accounts: places).access)
         for key in rows.keys(under: StoredTable(IAMAccessKey.self).prefix) {
             guard let address = RowAddress(key) else { continue }
             if rows.canRead, try rows.object(key, at: .latest).flatMap(IAMAccessKey.init)?.status != .active {
@@ -60,6 +63,46 @@ package struct AccessSurvey {
 
     private mutating func add(_ kind: AccessEntry.Kind, _ holder: String, _ item: String, in account: AccountID) {
         access.add(AccessEntry(kind, holder: holder, item: item), of: account)
+    }
+
+    /// An account of both sources is in the organization that the later one names, if that names any.
+    private mutating func addAccount(_ account: AccountID, in place: OrganizationPlace?) {
+        places.updateValue(place ?? places[account] ?? nil, forKey: account)
+    }
+
+    /// A key of the configuration can get another secret under its ID.
+    private mutating func addConfigured(_ account: NodeConfiguration.Account) {
+        let id: AccountID = account.id
+        func items(_ keys: [NodeConfiguration.Key]) -> [String] {
+            keys.map { "the access key \($0.id) \(JSONValue.string($0.secret).version)" }
+        }
+        addAccount(id, in: account.organizationID.map { OrganizationPlace(id: $0, paths: account.organizationPaths) })
+        for item in items(account.keys) { add(.credential, "account \(id)", item, in: id) }
+        for principal in account.principals {
+            let holder: String = Self.title(of: principal.declaration, in: id)
+            for item in items(principal.keys) + principal.certificates.map({ "the client certificate \($0)" }) {
+                add(.credential, holder, item, in: id)
+            }
+            addRights(of: principal.declaration, in: id)
+        }
+    }
+
+    private static func title(of principal: PrincipalDeclaration, in account: AccountID) -> String {
+        "\(principal.kind.rawValue) \(principal.name) of account \(account)"
+    }
+
+    private mutating func addRights(of principal: PrincipalDeclaration, in account: AccountID) {
+        let holder: String = Self.title(of: principal, in: account)
+        addPolicies(principal.policies, of: holder, in: account)
+        addTags(principal.tags.map { Tag(key: $0.key, value: $0.value) }, of: holder, in: account)
+        if let trust = principal.trustPolicy { addTrust(trust, of: holder, in: account) }
+        let boundary: [String] =
+            principal.permissionsBoundary.map { ["its permissions boundary \(JSONValue.string($0).version)"] } ?? []
+        let denies: [DenySet] = [
+            DenySet(in: principal.policies, attachment: .identity),
+            DenySet(in: principal.trustPolicy, attachment: .trust),
+        ]
+        access.add(holder, restrictedBy: boundary + denies.flatMap(\.titles), of: account)
     }
 
     private mutating func addKeys(_ keys: [IdentityFile.Key], of holder: String, in account: AccountID) {
@@ -82,10 +125,6 @@ package struct AccessSurvey {
         }
     }
 
-    private mutating func addBoundary(_ text: String, of holder: String, in account: AccountID) {
-        add(.attachment, holder, "its permissions boundary \(JSONValue.string(text).version)", in: account)
-    }
-
     private mutating func addIAM(in rows: RestoredRows) throws(StoreError) {
         for key in rows.keys(under: StoredTable(ManagedPolicy.self).prefix) {
             guard let address = RowAddress(key),
@@ -105,7 +144,6 @@ package struct AccessSurvey {
             for arn in identity.attachedPolicies { add(.right, holder, "the policy \(arn)", in: account) }
             for group in identity.groups { add(.right, holder, "the rights of the group \(group)", in: account) }
             if let trust = identity.trust { addTrust(trust.text, of: holder, in: account) }
-            if let boundary = identity.boundary { addBoundary(boundary, of: holder, in: account) }
         }
     }
 

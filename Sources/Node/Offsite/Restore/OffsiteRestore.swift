@@ -78,9 +78,17 @@ package final class OffsiteRestore {
     }
 
     /// Polls until a promotion waits, and once more then. A failure of the bucket is a warning, because it may pass.
-    /// `pause` waits between two polls, and `reached` gets each new recovery point.
+    /// `pause` waits between two polls, and `reached` gets each new recovery point. Gains are kept for the promotion.
     package func follow(pause: () -> Void, reached: (RecoveryPoint) -> Void) throws {
-        defer { close() }
+        let report: (AccessChange) throws -> Void = review
+        review = { [gains = FollowerGains(in: directory.path)] in
+            try gains.keep($0.gains)
+            try report($0)
+        }
+        defer {
+            review = report
+            close()
+        }
         var (polls, isFailing): (Int, Bool) = (0, false)
         while true {
             let isLast = PromotionLock.isRequested(in: directory.path)

@@ -87,6 +87,7 @@ package final class RestoreDirectory {
     func removeStore() throws {
         try publish(nil)
         try setProgress(nil)
+        try FollowerGains(in: path).keep([])
         for name in Self.folders + ["corruption"] where FileManager.default.fileExists(atPath: "\(path)/\(name)") {
             try FileManager.default.removeItem(atPath: "\(path)/\(name)")
         }

@@ -48,6 +48,11 @@ package struct StoredIdentities {
         get throws { try mirrored ?? IdentityFile(entries: state.entries.filter { !state.isSuspended($0.key) }) }
     }
 
+    /// The accounts of the configuration, with the keys that work. These have digests in place of their secrets.
+    var configured: [NodeConfiguration.Account] {
+        get throws { areInFile ? [] : try state.configuredAccountsInForce() }
+    }
+
     /// Gives an identity file the copy that the store has, and keeps its former content beside it. Returns whether it was replaced.
     @discardableResult
     package func writeCopy(to file: String) throws -> Bool {

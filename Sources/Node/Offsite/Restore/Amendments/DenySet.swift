@@ -28,6 +28,16 @@ struct DenySet {
 
     var isEmpty: Bool { statements.isEmpty }
 
+    /// How a sentence names each statement. Equal statements have equal names.
+    var titles: [String] {
+        statements.values.map { statement in
+            let normal: JSONValue = Self.normalized(.object(statement))
+            let actions: [JSONValue] = normal.object?["Action"].map { $0.array ?? [$0] } ?? []
+            let first: String = actions.first?.string.map { " of \($0)\(actions.count > 1 ? " and more" : "")" } ?? ""
+            return "a Deny\(first) \(normal.version)"
+        }
+    }
+
     func subtracting(_ other: DenySet) -> DenySet {
         var result: DenySet = self
         result.statements = statements.filter { other.statements[$0.key] == nil }

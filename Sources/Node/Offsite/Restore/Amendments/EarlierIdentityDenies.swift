@@ -3,31 +3,11 @@ import Backups
 import EventModel
 import IAM
 import SansIO
-import ServiceKit
 import StorePorts
 
 /// A user or a role keeps its latest policies, and gets back the Denies that protected the restored data from it.
 struct EarlierIdentityDenies: RestoreAmendment {
-    /// The IAM of one account at one time.
-    private struct Directory {
-        /// By the keys of their rows.
-        var identities: [TextKey: IAMIdentity] = [:]
-        var groupsByID: [TextKey: IAMIdentity] = [:]
-        var textsByARN: [TextKey: String] = [:]
-
-        /// AWS's own policies have no Deny.
-        func denies(of identity: IAMIdentity) -> DenySet {
-            let holders: [IAMIdentity] = [identity] + identity.groups.compactMap { groupsByID[TextKey($0)] }
-            let arns: [String] = holders.flatMap(\.attachedPolicies) + holders.compactMap(\.boundary)
-            let inline: [String] = holders.flatMap(\.inlinePolicies.values)
-            return DenySet(in: (inline + arns.compactMap { textsByARN[TextKey($0)] }).sorted(), attachment: .identity)
-        }
-    }
-
-    private static let identities: String = StoredTable(IAMIdentity.self).prefix
-    private static let policies: String = StoredTable(ManagedPolicy.self).prefix
-
-    let prefixes: [String] = [identities, policies]
+    let prefixes: [String] = IAMDirectory.prefixes
 
     func amend(_ rows: inout RestoredRows) throws(StoreError) -> [String] {
         let changed: [String] = prefixes.flatMap(rows.changedKeys).filter { rows.exists($0, at: .earlier) }
@@ -35,8 +15,8 @@ struct EarlierIdentityDenies: RestoreAmendment {
         var names: [String] = []
         var trusting: [String] = []
         for account in Set(changed.map(Self.account)).sorted() {
-            let earlier: Directory = try Self.directory(of: keys[account] ?? [], in: rows, at: .earlier)
-            let latest: Directory = try Self.directory(of: keys[account] ?? [], in: rows, at: .latest)
+            let earlier = try IAMDirectory(of: keys[account] ?? [], in: rows, at: .earlier)
+            let latest = try IAMDirectory(of: keys[account] ?? [], in: rows, at: .latest)
             let namesakes: [TextKey: [IAMIdentity]] = Dictionary(grouping: earlier.identities.values, by: Self.name)
             for (key, identity) in latest.identities.sorted(by: { $0.key < $1.key }) {
                 // One that was made again under its name takes the place of the former one.
@@ -74,25 +54,6 @@ struct EarlierIdentityDenies: RestoreAmendment {
         let missing: DenySet = DenySet(in: earlier.text, attachment: .trust)
             .subtracting(DenySet(in: latest.text, attachment: .trust))
         return missing.isEmpty ? nil : latest.replacingText(missing.added(to: latest.text), alsoBoundAs: earlier)
-    }
-
-    private static func directory(of keys: [String], in rows: RestoredRows, at time: RestoredRows.Time)
-        throws(StoreError) -> Directory
-    {
-        var directory: Directory = Directory()
-        for key in keys {
-            guard let row = try rows.object(key, at: time) else { continue }
-            if key.hasBytePrefix(policies) {
-                if let policy = ManagedPolicy(row) { directory.textsByARN[TextKey(policy.arn)] = policy.text }
-            } else if let identity = IAMIdentity(row) {
-                if identity.kind == .group {
-                    directory.groupsByID[TextKey(identity.id)] = identity
-                } else {
-                    directory.identities[TextKey(key)] = identity
-                }
-            }
-        }
-        return directory
     }
 
     private static func name(of identity: IAMIdentity) -> TextKey {
