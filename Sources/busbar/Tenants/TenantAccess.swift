@@ -10,15 +10,17 @@ struct TenantAccess: Equatable {
     var keyID: String
     var secret: String
 
-    /// The lines for the operator, who hands them over.
+    /// The profile with advice for whoever gets it. The advice is comments, so that all of it can go into a file of profiles.
     var lines: [String] {
-        [
-            "endpoint           \(endpoint)", "region             \(region)", "access key id      \(keyID)",
-            "secret access key  \(secret)", "", "For ~/.aws/config:", "",
-        ] + profileLines + [
-            "", "A first command:", "",
-            "aws --endpoint-url \(endpoint) --profile \(profile) events list-event-buses",
-        ]
+        var advice: [String] = ["Hand this over to the tenant, for ~/.aws/config. The secret is not shown again."]
+        if endpoint.hasPrefix("https:") {
+            advice += [
+                "Unless the tenant's system trusts the API's certificate, it also needs the CA's file in AWS_CA_BUNDLE.",
+                "After `busbar init`, that is the file that ends in ca.pem, beside the configuration.",
+            ]
+        }
+        let command: String = "aws --endpoint-url \(endpoint) --profile \(profile) events list-event-buses"
+        return advice.map { "# \($0)" } + profileLines + ["", "# A first command:", "#   \(command)"]
     }
 
     /// The section of `~/.aws/config`. By default, an SDK gives up sooner than a node restarts.

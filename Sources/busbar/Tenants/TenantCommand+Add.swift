@@ -232,15 +232,7 @@ extension TenantCommand {
                 object["cell"] = cell.map(JSONValue.string)
                 return [JSONValue.object(object).text]
             }
-            guard accounts.count == 1 else { return ["# Account \(access.account)"] + access.profileLines + [""] }
-            var advice: [String] = ["Hand this over to the tenant. The secret is not shown again."]
-            if access.endpoint.hasPrefix("https:") {
-                advice += [
-                    "Unless the tenant's system trusts the API's certificate, it also needs the CA's file in AWS_CA_BUNDLE.",
-                    "After `busbar init`, that is the file that ends in ca.pem, beside the configuration.",
-                ]
-            }
-            return advice + [""] + access.lines
+            return accounts.count == 1 ? access.lines : ["# Account \(access.account)"] + access.profileLines + [""]
         }
     }
 }

@@ -68,7 +68,7 @@ text, remark = tenant("add", TENANT, "--name", "shop", "--organization", ORGANIZ
 check(f"The node hosts account {TENANT}." in remark, remark)
 until("the edge knows the account", lambda: hosted() == 2, 5)
 profiles = configparser.ConfigParser()
-profiles.read_string(text[text.index("[profile shop]"):text.index("A first command")])
+profiles.read_string(text)
 profile = profiles["profile shop"]
 
 

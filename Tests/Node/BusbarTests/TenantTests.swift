@@ -208,8 +208,8 @@ import Testing
         let profile = ["[profile shop]", "endpoint_url = https://events.example.com", "region = eu-west-1"]
         let keys = ["aws_access_key_id = AKIA1", "aws_secret_access_key = s3cret"]
         let retries = ["retry_mode = standard", "max_attempts = 10"]
-        #expect(Array(access.lines.drop { $0 != profile[0] }.prefix(7)) == profile + keys + retries)
-        #expect(access.lines.last == "aws --endpoint-url \(access.endpoint) --profile shop events list-event-buses")
+        #expect(access.lines.filter { !$0.isEmpty && !$0.hasPrefix("#") } == profile + keys + retries)
+        #expect(access.lines.last == "#   aws --endpoint-url \(access.endpoint) --profile shop events list-event-buses")
         #expect(access.json["secretAccessKey"]?.string == "s3cret")
     }
 }
