@@ -50,6 +50,11 @@ struct FieldPath {
         return [exact, other].flatMap(Self.leavingOutWildcards).withoutRepeats
     }
 
+    /// The other values that `--hide` stores for a value whose `*` may stand for the elements of an array.
+    static func arrayReadings(of value: String) -> [String] {
+        value.contains("**") ? [] : Array(leavingOutWildcards(of: value).dropFirst())
+    }
+
     /// A wildcard between dots matches at least one key. But `**` is also meant as none, and `*` as the elements of an array, which have
     /// no key.
     private static func leavingOutWildcards(of name: String) -> [String] {

@@ -67,6 +67,12 @@ struct GrantEdit {
         PolicyAdmission(holder: holder, bus: bus, policy: policy)
     }
 
+    /// Whether the policy has said anything about a holder: it admits, denies or limits it.
+    func knows(_ holder: GrantHolder) throws -> Bool {
+        try changed.contains(holder) || !limits(of: holder, in: before).isEmpty
+            || !admission(of: holder, in: before).denying().isEmpty
+    }
+
     /// Compares the access of everybody whom either policy names.
     func change() throws -> AccessChange {
         var former: Set<AccessEntry> = []
@@ -125,7 +131,7 @@ struct GrantEdit {
             let own: Set<AccessEntry> = former.filter { $0.holder == holder.description && $0.kind == .limit }
             if limits.removesAll { request.removes.formUnion(own) }
             // A new grant overrides the conditions of other statements.
-            if limits.pattern != nil || !limits.show.isEmpty || !former.contains(words.grant) {
+            if limits.pattern != nil || !(limits.show + limits.unhide).isEmpty || !former.contains(words.grant) {
                 request.replaces.insert(.init(.limit, holder: holder.description))
             }
             if !limits.show.isEmpty { request.replaces.insert(.init(.share, holder: holder.description)) }

@@ -108,3 +108,15 @@ struct GrantLimit: Equatable {
         return all
     }
 }
+
+extension [GrantLimit] {
+    /// One line for a person about limits that hold together; nil without any.
+    var summary: String? {
+        let hidden: [String] = filter { $0.form == .hide }.flatMap(\.names)
+        let hasList: Bool = contains { $0.form == .show }
+        let forms: [GrantLimit.Form] = [.only, hasList ? .show : .hide]
+        let parts: [String] = forms.flatMap { form in filter { $0.form == form }.map(\.summary) }
+        let exception: String = hasList && !hidden.isEmpty ? ", but never \(hidden.joined(separator: ", "))" : ""
+        return isEmpty ? nil : parts.joined(separator: ", and ") + exception
+    }
+}

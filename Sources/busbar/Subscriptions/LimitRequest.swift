@@ -30,8 +30,13 @@ struct LimitRequest {
         case .hide:
             let lifted: [String] = unhiding?.values ?? []
             // A hidden field within a shown one stays hidden.
-            let kept: [String] = present.filter { $0.form == .hide }.flatMap(\.values).filter { value in
-                !lifted.has(value) && !show.contains { EventLimit.Fields(like: [value]).reaches($0.name) }
+            let hidden: [String] = present.filter { $0.form == .hide }.flatMap(\.values)
+            let dropped: [String] = hidden.filter { value in
+                lifted.has(value) || show.contains { EventLimit.Fields(like: [value]).reaches($0.name) }
+            }
+            // A name that stayed without its reading for arrays would be listed, and hide nothing of them.
+            let kept: [String] = hidden.filter {
+                !([$0] + FieldPath.arrayReadings(of: $0)).contains(where: dropped.has)
             }
             let values: [String] = (kept + (hiding?.values ?? [])).withoutRepeats
             return values.isEmpty ? nil : GrantLimit(.hide, stored: values)

@@ -34,8 +34,9 @@ struct SubscriberGrant {
         for holder in holders { try concludeAllowing(holder, edit) }
     }
 
-    /// Stores what it can take away, and then fails if a holder may still subscribe.
-    func disallow() throws {
+    /// Stores what it can take away, and then fails if a holder may still subscribe. Unless `ifAllowed` is set, it also fails
+    /// if the policy does not know a holder, because a mistyped ID leaves the one that was meant its access.
+    func disallow(ifAllowed: Bool) throws {
         let edit: GrantEdit = try calls.untilCurrent {
             let policy: EditedPolicy = try bus.readPolicy(calls)
             for excludes in [true, false] {
@@ -47,7 +48,23 @@ struct SubscriberGrant {
         do { try Confirmation.review(try edit.change(), yes: false) } catch let refusal as Confirmation.Refused {
             throw AdvisedFailure(lines: try refusal.reasons.map { "Not withdrawn: \($0)." } + remedies(edit))
         }
+        let unknown: [GrantHolder] = try ifAllowed ? [] : holders.filter { try !edit.knows($0) }
+        guard unknown.isEmpty else { throw failure(about: unknown, edit) }
         for holder in holders { concludeDisallowing(holder, edit) }
+    }
+
+    private func failure(about unknown: [GrantHolder], _ edit: GrantEdit) -> AdvisedFailure {
+        let names: String = unknown.map(\.description).joined(separator: ", ")
+        let removed: [String] = calls.isDryRun ? [] : edit.changed.map(\.description)
+        let outcome: String =
+            removed.isEmpty ? "Nothing was changed." : "Withdrawn: \(removed.joined(separator: ", "))."
+        let allowed: [String] = edit.list(.init(allowing: unknown[0].kind)).members(in: edit.after)
+        let near: String? = Suggestion.closest(to: unknown[0].id, among: allowed)
+        return AdvisedFailure(
+            "The policy of \(bus.name) does not let \(names) subscribe. \(outcome)",
+            near.map { "Did you mean \($0)? If not, add --if-allowed." }
+                ?? "Check the ID with `\(bus.policyCommand)`, or add --if-allowed."
+        )
     }
 
     private func isHidden(_ field: FieldPath, before edit: GrantEdit) -> Bool {
@@ -76,9 +93,8 @@ struct SubscriberGrant {
         if let deny = try edit.admission(of: holder, in: edit.after).denying().first {
             throw AdvisedFailure("\(holder.subject) is in the policy, but \(deny.statementName) stops it.", remedy)
         }
-        let included: [String] = edit.limits(of: holder, in: edit.after).map(\.summary)
         let scope: String =
-            included.isEmpty ? ", with:" : ". It gets \(included.joined(separator: ", and ")). It subscribes with:"
+            edit.limits(of: holder, in: edit.after).summary.map { ". It gets \($0). It subscribes with:" } ?? ", with:"
         var lines: [String] = [
             "\(holder.subject) \(edit.changed.contains(holder) ? "can now" : "can already") subscribe\(scope)",
             "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
@@ -99,13 +115,14 @@ struct SubscriberGrant {
         guard edit.changed.contains(holder) else {
             return calls.conclude("The policy does not let \(holder) subscribe. Nothing was changed.")
         }
-        let kept: [String] = edit.limits(of: holder, in: edit.after).map(\.summary)
         var lines: [String] = [
             edit.list(.exclusions).members(in: edit.after).contains(holder.id)
                 ? "\(holder.subject) is excluded, whichever organization or statement admits it."
                 : "\(holder.subject) is removed from the policy."
         ]
-        if !kept.isEmpty { lines[0] += " If it is allowed again, it still gets \(kept.joined(separator: ", and "))." }
+        if let kept = edit.limits(of: holder, in: edit.after).summary {
+            lines[0] += " If it is allowed again, it still gets \(kept)."
+        }
         if holder.kind == .organization, !edit.list(.accounts).members(in: edit.after).isEmpty {
             lines.append("The accounts that are allowed by their IDs stay so.")
         }

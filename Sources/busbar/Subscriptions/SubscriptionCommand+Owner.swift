@@ -96,9 +96,11 @@ extension SubscriptionCommand {
         )
 
         @OptionGroup var grantee: Grantee
+        @Flag(help: "Do not fail if the policy does not know the account or the organization, as after an earlier run.")
+        var ifAllowed: Bool = false
         @OptionGroup var options: SubscriptionChangeOptions
 
-        func run() throws { try grantee.grant(options).disallow() }
+        func run() throws { try grantee.grant(options).disallow(ifAllowed: ifAllowed) }
     }
 
     struct Revoke: ParsableCommand {

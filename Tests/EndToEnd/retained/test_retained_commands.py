@@ -280,7 +280,7 @@ def test_a_grant_includes_only_some_events_and_fields(cluster):
         assert "all fields except detail.email" in busbar(owner, "subscription", verb, *other)
     busbar(owner, "subscription", "allow", *other, "--everything")
     busbar(owner, *allow, "--show", "detail.order,detail.items[].sku")
-    assert "except detail.email, and only the fields detail.order, detail.items.sku" in busbar(owner, *allow)
+    assert ", and only the fields detail.order, detail.items.sku, but never detail.email. " in busbar(owner, *allow)
     assert [principal for principal, _ in limits()] == [{"AWS": [A]}] * 3
 
     for number, region in enumerate(["us", "eu", "eu"]):

@@ -116,6 +116,9 @@ def test_hidden_fields_add_up_and_a_gain_needs_consent():
     allow("--show", "detail.items,detail.id", "--yes")
     allow("--unhide", "detail.items.*.card", "--hide", "detail.items.sku")
     assert received() == {"id": 1, "items": [{"card": "c"}]}
+    allow("--hide", "detail.items.*.card")
+    assert "no longer subject to the hiding of detail.items.*.card" in allow("--unhide", "detail.items.card", status=64)
+    assert "card" not in allow("--unhide", "detail.items.card", "--yes").split("It gets")[1]
 
 
 @pytest.mark.parametrize("kind", ["retained", "classic"])
@@ -140,6 +143,17 @@ def test_disallow_stops_an_account_of_an_allowed_organization_or_fails(kind):
     assert [one["Sid"] for one in scene.statements()] == ["BusbarSubscribers", "own"]
     scene.disallow("--account", A)
     scene.await_withdrawn(True)
+
+
+def test_disallow_fails_for_a_mistyped_account_and_withdraws_the_others():
+    scene = Scene("retained")
+    other, mistyped = "777788889999", A[:-1] + "0"
+    scene.allow("--account", A, "--account", other)
+    printed = scene.disallow("--account", mistyped, "--account", other, status=1)
+    assert f"Withdrawn: account {other}" in printed and f"Did you mean {A}?" in printed
+    assert [one["Principal"] for one in scene.statements()] == [{"AWS": [A]}]
+    scene.disallow("--organization", TEAM, status=1)
+    assert "Nothing was changed" in scene.disallow("--account", other, "--if-allowed")
 
 
 def changes(output):

@@ -131,6 +131,11 @@ private struct GrantScene {
         ("--show detail.user.name", "--show detail.user", "name inner", "gets the field detail.user"),
         ("--show detail.use?", "--show detail.use*", "name inner", "gets the field detail.use*"),
         ("--hide detail.user", "--show detail.user.name", "name", "is no longer subject to the hiding of detail.user"),
+        (
+            "--hide detail.items.*.card", "--unhide detail.items.card", "email token name inner sku card",
+            "is no longer subject to the hiding of detail.items.*.card"
+        ),
+        ("--hide detail.**.token", "--unhide detail.token", "email token name sku card", ""),
         ("--hide detail.email --show detail", "--everything", "email token name inner sku card", ""),
     ])
     func aSecondAllowAsksOnlyForAGain(first: String, second: String, fields: String, gain: String) throws {
