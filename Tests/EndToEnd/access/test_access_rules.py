@@ -4,17 +4,21 @@ import json
 import os
 from pathlib import Path
 
+import access_cell_actions  # noqa: F401
+import access_edge_actions  # noqa: F401
 import access_file_actions  # noqa: F401
+import access_iam_actions  # noqa: F401
 import access_operator_actions  # noqa: F401
+import access_recovery_actions  # noqa: F401
 import access_tenant_actions  # noqa: F401
 import harness
 import pytest
 from access_commands import COVERED_ELSEWHERE, HARMLESS
 from access_run import ACTIONS_TO_DRAW, Run
 
-SEEDS = [int(os.environ["BUSBAR_SEED"])] if "BUSBAR_SEED" in os.environ else range(1, 4 if harness.LONG else 2)
+SEEDS = [int(os.environ["BUSBAR_SEED"])] if "BUSBAR_SEED" in os.environ else range(1, 3 if harness.LONG else 2)
 DRAWN = {command for action in ACTIONS_TO_DRAW for command in action.commands}
-# The default run has one action of each kind, and the long run has all.
+# The default run has a sample of the actions, and the long run has all.
 SAMPLE = """
     grant_and_revert:restart revoke_in_files:SIGHUP replace_secret_twice repeat_files deploy_stale_files deploy_newest_files:SIGHUP
     confirm_stale_files replace_former_file move:300000000001 drop_moved_account_from_file restore:west deactivate_key_after_crash

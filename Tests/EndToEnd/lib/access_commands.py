@@ -27,49 +27,30 @@ HARMLESS = {
         "backup disable", "backup enable", "cell force-purge", "encryption enable", "kit rehearsed", "store scrub",
     ],
     "it changes where a cell runs, or which member leads": ["cell hand-over", "cell set-address", "cluster leave"],
+    "it runs a node for development, with accounts of its own": ["dev"],
     "it restarts nodes, as the test does with `serve`": ["cell restart", "cluster update-pods"],
 }
 
-# Commands that change access, but need more than two single nodes with certificates from one CA. Each has the test that covers it.
+# Commands that change access, but need an installation of `busbar init`, or several edges. Each has the test that covers it.
 COVERED_ELSEWHERE = {
-    "cell add": "installation/joining.py",
+    # The revocation needs consent, and the gateway's requests are then refused.
     "cell gateway": "installation/installed_gateway.py",
-    "cell go-alone": "backups/survivor_revocations.py",
+    # A token admits one machine, and none once it is revoked.
     "cell invite": "installation/joining.py",
-    "cell remove": "cells/cell_operations.py",
-    "cell retire": "installation/gone_machines.py",
-    "cell revoke": "installation/joining_again.py",
     "cell revoke-token": "installation/joining.py",
+    # Every leader refuses each certificate of a revoked node or a retired cell, also after failovers and restores.
+    "cell retire": "../Simulator/SimulationTests/TrustRunTests.swift",
+    "cell revoke": "../Simulator/SimulationTests/TrustRunTests.swift",
+    # The keys and the grants of the tenants go on working.
     "cluster grow": "installation/group_growth.py",
-    "cluster keys rotate": "clusters/membership.py",
-    "dev": "test_journeys.py",
-    "edge invite": "edges/edge_enrollment.py",
-    "edge label": "edges/fleet_commands.py",
-    "edge revoke": "edges/edge_enrollment.py",
-    "edge set": "edges/fleet_commands.py",
-    "encryption rotate": "encryption/root_key.py",
-    "fleet apply": "edges/fleet_commands.py",
-    "fleet remove": "edges/fleet_commands.py",
-    "fleet resume": "edges/fleet_commands.py",
-    "fleet rollback": "edges/fleet_commands.py",
-    "guardrail place": "installation/guardrail_distribution.py",
-    "iam team put": "console/console_sign_in.py",
-    "iam team remove": "console/console_sign_in.py",
+    # Only the revision to which `fleet apply` had consent goes on.
+    "fleet resume": "../APIs/RolloutsTests/Centre/RolloutTests.swift",
+    # A second call changes nothing.
     "init": "installation/installation.py",
-    "join": "installation/joining.py",
-    "kit replace": "backups/replaced_kit.py",
-    "kit restore": "backups/offsite_restore.py",
-    "kit write": "backups/offsite_restore.py",
-    "promote": "backups/promotion.py",
-    "recover": "backups/later_revocations.py",
-    "rotate admin-token": "installation/rotation.py",
-    "rotate cancel": "../Node/BusbarTests/SecretRotationTests.swift",
+    # Events of cells and edges go on arriving, and the former CA is revoked or no longer trusted.
     "rotate edge-ca": "installation/rotation.py",
     "rotate node-ca": "installation/rotation.py",
     "rotate root-ca": "installation/rotation.py",
-    "rotate root-key": "installation/rotation.py",
-    "stack delete": "stacks/test_stack_records.py",
-    "stack deploy": "stacks/test_stack_commands.py",
-    "store repair": "durability/corruption.py",
+    # A cell gets nothing by asking, and a certificate with a withdrawn grant is refused.
     "tenant grant": "installation/grants.py",
 }

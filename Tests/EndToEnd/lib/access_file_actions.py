@@ -182,13 +182,14 @@ def drop_key_of_moved_account(run):
 
 @action("config reload")
 def drop_moved_account_from_file(run):
-    """Its keys go on working in the other cell, so each reload fails."""
+    """Its keys go on working in the other cell, so each reload fails, also a confirmed one."""
     files, west = run.model.files, run.site.west
     require(run.model.homes[FILED] == "east")
     run.note("the file of identities is empty")
     run.site.write_files(files["accounts"].present, files["settings"].present, frozenset())
-    for _ in range(2):
-        run.operator(west, "config", "reload", succeeds=False)
+    # A confirmation would also apply the other files.
+    for consent in ([], [] if any(file.is_stale for file in files.values()) else ["--yes"]):
+        run.operator(west, "config", "reload", *consent, succeeds=False)
     run.compare()
     deploy(run, "SIGHUP", {"identities": files["identities"].present})
 
@@ -198,7 +199,7 @@ def replace_former_file(run):
     """The accounts of the file that 0.5.0 has written go on working, so the reload fails."""
     run.note("an empty file replaces the identity file of 0.5.0, which is then put back")
     run.site.write_former_file(set())
-    run.operator(run.site.east, "config", "reload", succeeds=False)
+    run.operator(run.site.east, "config", "reload", "--yes", succeeds=False)
     run.site.write_former_file(run.former_file)
     run.site.east.hang_up()
 

@@ -1,12 +1,10 @@
 """The actions of the test of access that operators take with commands, and the calls of tenants that these commands meet."""
 
 import json
-import os
 
-import harness
 from access_file_actions import KEYS_PER_PRINCIPAL
 from access_model import ORGANIZATIONS, Fact, Guardrail, Key, Principal
-from access_probes import CLASSIC_BUS, ROLES, lending_policy
+from access_probes import ROLES, lending_policy
 from access_run import action, require
 from access_site import (
     ACTIONS,
@@ -22,7 +20,6 @@ from access_site import (
     trust_policy,
     xml,
 )
-from access_tenant_actions import disallow
 from session_tools import policy
 
 # The principals of commands, and a user of IAM.
@@ -293,55 +290,11 @@ def crash(run):
     run.restart("killed", run.site.nodes[run.pick(run.site.nodes)])
 
 
-@action("backup make", variants=("west", "east"))
-def back_up(run, cell):
-    require(cell not in run.backups)
-    directory = os.path.join(harness.WORK, f"backup-{next(run.site.numbers)}")
-    run.operator(run.site.nodes[cell], "backup", "make", directory)
-    run.backups[cell] = (directory, dict(run.model.grants), set(run.model.all("loan")))
-
-
-def bus_policies(run):
-    """The texts of the retained and the classic bus, or None."""
-    site = run.site
-    status, text = site.attempt(site.west, site.anchors[OWNER], "retained:GetResourcePolicy", ResourceArn=run.deliveries.retained_bus)
-    harness.check(status == 200 or "has no policy" in text, text)
-    retained = json.loads(text)["PolicyDocument"] if status == 200 else None
-    return retained, site.call(OWNER, "events:DescribeEventBus", Name=CLASSIC_BUS).get("Policy")
-
-
-def put_bus_policies(run, retained, classic):
-    had_retained, had_classic = bus_policies(run)
-    if retained:
-        run.call(OWNER, "retained:PutResourcePolicy", ResourceArn=run.deliveries.retained_bus, PolicyDocument=retained)
-    elif had_retained:
-        run.call(OWNER, "retained:DeleteResourcePolicy", ResourceArn=run.deliveries.retained_bus)
-    if classic:
-        run.call(OWNER, "events:PutPermission", EventBusName="news", Policy=classic)
-    elif had_classic:
-        run.call(OWNER, "events:RemovePermission", EventBusName="news", RemoveAllPermissions=True)
-
-
-@action("restore", "backup make", variants=("west", "east"))
-def restore(run, cell):
-    """Something is revoked after the backup. Afterwards the owner puts its policies again, which ends the Denies of the backup."""
-    model, site = run.model, run.site
-    key = run.pick(fact for fact in keys(run) if model.homes[fact.holder.account] == cell)
-    if cell not in run.backups:
-        back_up(run, cell)
-    change_key(run, run.pick(["deactivate", "delete"]), key)
-    if cell == "west" and any(grants.allowed for grants in model.grants.values()):
-        disallow(run)
-    directory, grants, loans = run.backups.pop(cell)
-    policies = bus_policies(run)
-    with run.node_is(run.pick(["stopped", "killed"]), site.nodes[cell]):
-        run.operator(site.nodes[cell], "restore", directory)
-    run.deliveries.forget_waiting(cell)
-    if cell != "west":
-        return
-    latest = model.grants
-    model.grants = {kind: latest[kind].restored(grants[kind]) for kind in latest}
-    model.remove(*set(model.all("loan")) - loans)
-    run.compare()
-    put_bus_policies(run, *policies)
-    model.grants = latest
+@action("guardrail place")
+def place_hosted_account(run):
+    """A declaration is for accounts elsewhere. It must not take one out of the guardrails of its own cell."""
+    account = run.pick([DECLARED, FILED, FORMER])
+    other, node = run.pick(set(ORGANIZATIONS) - {run.model.organizations[account]}), run.site.home(account)
+    if run.operator(node, "guardrail", "place", account, other, "--yes", succeeds=None).returncode == 0:
+        run.compare()
+        run.operator(node, "guardrail", "place", account, "--forget", "--yes")

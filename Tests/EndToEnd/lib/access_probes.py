@@ -28,15 +28,16 @@ class Credentials:
     """Signed calls with every key and session that was ever made, client certificates, roles, and the secrets of a source."""
 
     def __init__(self, site, model):
-        self.site, self.model = site, model
+        self.site, self.model, self.roles = site, model, set(ROLES)
         self.buses = {role.account: site.call(role.account, "retained:CreateEventBus", Name="own")["EventBusArn"] for role in ROLES}
         site.call(OWNER, "sqs:CreateQueue", QueueName="lent", Attributes={"Policy": lending_policy([])})
         self.contexts = {user: ssl.create_default_context(cafile=site.clients / "ca.pem") for user in CERTIFIED_USERS}
         for user, context in self.contexts.items():
             context.load_cert_chain(*(site.clients / f"client-{DECLARED}-{user}.{suffix}" for suffix in ("pem", "key")))
 
-    def differences(self):
+    def differences(self, parts):
         answers = [*self._keys(), *self._certificates(), *self._roles(), *self._secrets(), *self._quotas()]
+        answers += [answer for part in parts for answer in part.answers()]
         return [f"{question}: expected {expected}, found {found} {text[:300]}" for question, expected, found, text in answers if expected != found]
 
     def _succeeds(self, node, key, operation, **fields):
@@ -81,7 +82,7 @@ class Credentials:
             connection.close()
 
     def _roles(self):
-        for role in ROLES:
+        for role in sorted(self.roles):
             fact, caller = Fact("principal", role), (self.site.home(role.account), self.site.anchors[role.account])
             is_assumed, text = self._succeeds(*caller, "sts:AssumeRole", RoleArn=role, RoleSessionName="probe")
             yield f"{role} can be assumed", self.model.works(fact), is_assumed, text

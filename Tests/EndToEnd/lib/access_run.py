@@ -70,6 +70,8 @@ class Run:
         # The backup of each cell that a restore may use, and what east's identity file has.
         self.backups, self.former_file = {}, set()
         self.credentials = self.deliveries = None
+        # Further models by their classes, from their first use on. Each has `answers` like those of the credentials.
+        self.parts = {}
 
     def play(self, actions):
         """Performs every action, in a random order. If none of the rest is possible, any other comes between."""
@@ -104,7 +106,7 @@ class Run:
 
     def compare(self):
         self.deliveries.publish()
-        differences = self.credentials.differences() or self.deliveries.differences()
+        differences = self.credentials.differences(self.parts.values()) or self.deliveries.differences()
         check(not differences, "\n".join(["the nodes differ from the model:", *differences]))
 
     def _set_up(self):
@@ -141,6 +143,11 @@ class Run:
 
     # What the actions use
 
+    def part(self, kind):
+        if kind not in self.parts:
+            self.parts[kind] = kind(self)
+        return self.parts[kind]
+
     def shuffled(self, values):
         return self.random.sample(values, len(values))
 
@@ -163,7 +170,7 @@ class Run:
         self.note(f"{account or 'operator'}$ busbar {shlex.join(map(str, words))}  # status {result.returncode}")
         is_expected = result.returncode >= 0 and succeeds in (None, result.returncode == 0)
         check(is_expected, f"the last command must {'fail' if succeeds is False else 'succeed'}:\n{result.stdout}{result.stderr}")
-        self.commands.update(" ".join(words[:count]) for count in (1, 2))
+        self.commands.update(" ".join(words[:count]) for count in (1, 2, 3))
         return result
 
     def operator(self, node, *words, **options):

@@ -31,6 +31,8 @@ ACTIONS = {
 # Each entry of `networks` grants the port of one webhook.
 FILE_NETWORKS, COMMAND_NETWORKS = ("erp", "crm"), ("lab",)
 CERTIFIED_USERS = ("alice", "bob")
+# The admin user whose token is rotated.
+AUDITOR = "auditor"
 TARGETS = {"events": "AWSEvents", "retained": "AWSEventsV2", "sqs": "AmazonSQS"}
 
 
@@ -62,8 +64,8 @@ def xml(text, name):
 class Node(cluster.Node):
     """A single node, or the only member of a replicated cell. It gets the variables of NAME.env, as from systemd."""
 
-    def __init__(self, cell, account, is_member):
-        super().__init__(cell, f"{cell}-1", [account], gossip={})
+    def __init__(self, cell, account, is_member, number=1):
+        super().__init__(cell, f"{cell}-{number}", [account], gossip={})
         self.folder = Path(self.directory)
         self.file, self.identities, self.sealing_key = (self.folder / name for name in ("busbar.yaml", "identities.json", "sealing.key"))
         self.sealing_key.touch(0o600)
@@ -72,12 +74,16 @@ class Node(cluster.Node):
         if is_member:
             self.extra["cell"] = {"name": cell, "members": {self.name: self.peer_address}}
         self.is_member, self.declared, self.variables = is_member, [], {}
+        self.token_file = self.folder / "auditor.token"
+        self.token_file.touch(0o600)
+        self.token_file.write_text(os.urandom(32).hex())
         self.api_port = self.ports["api"]
         self.connection = wire_client.Connection(self.api_port)
 
     @property
     def configuration(self):
         value = super().configuration
+        value["admin"]["users"].append({"name": AUDITOR, "role": "viewer", "tokenFile": str(self.token_file)})
         return value | {"accounts": value["accounts"] + self.declared}
 
     def write(self):
@@ -136,7 +142,15 @@ class Site:
 
     def start(self, *nodes):
         cluster.start_all(nodes)
-        until("the cells know each other", lambda: all(list(node.states().values()) == ["alive"] * 2 for node in self.nodes.values()))
+        until("the cells know each other", lambda: all(map(self._sees_both, self.nodes.values())))
+
+    def _sees_both(self, node):
+        states = node.states()
+        return all(states.get(each.name) == "alive" for each in self.nodes.values())
+
+    @property
+    def member(self):
+        return self.west if self.west.is_member else self.east
 
     def scratch(self, text):
         """The path of a new file."""
