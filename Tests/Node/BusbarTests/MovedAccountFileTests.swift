@@ -1,4 +1,5 @@
 import EventModel
+import MemoryPorts
 import Replication
 import Testing
 
