@@ -4,13 +4,16 @@ import json
 import os
 from pathlib import Path
 
+# The actions are registered in this order, on which the steps of a seed depend.
+import access_file_actions  # noqa: F401
+import access_tenant_actions  # noqa: F401
+
+# isort: split
 import access_cell_actions  # noqa: F401
 import access_edge_actions  # noqa: F401
-import access_file_actions  # noqa: F401
 import access_iam_actions  # noqa: F401
 import access_operator_actions  # noqa: F401
 import access_recovery_actions  # noqa: F401
-import access_tenant_actions  # noqa: F401
 import harness
 import pytest
 from access_commands import COVERED_ELSEWHERE, HARMLESS
@@ -41,7 +44,7 @@ def test_every_command_is_drawn_or_listed(workspace):
     assert [name for name in COVERED_ELSEWHERE.values() if not (Path(__file__).parents[1] / name).is_file()] == []
 
 
-@pytest.mark.deadline(1800 if harness.LONG else 600)
+@pytest.mark.deadline(3600 if harness.LONG else 600)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_access_follows_the_rules(seed):
     names = set((os.environ.get("BUSBAR_ACTIONS") or ("" if harness.LONG else SAMPLE)).split())

@@ -67,7 +67,7 @@ def await_leader(first):
     first.connection.close()
 
 
-@action("cell add", "cell remove")
+@action("cell add", "cell remove", is_costly=True)
 def fail_over(run):
     """A leader with the files of an earlier step takes access away, and crashes at once."""
     key = key_of(run, run.site.member.cell)
@@ -91,7 +91,7 @@ def fail_over(run):
     run.site.start()
 
 
-@action("cell go-alone")
+@action("cell go-alone", is_costly=True)
 def go_alone(run):
     """The survivor has missed a revocation, which only the bucket has."""
     key = key_of(run, run.site.member.cell)

@@ -127,7 +127,7 @@ def roll_back(run, edge):
     edge.follow()
 
 
-@action("edge invite", "join", "edge label", "edge set", "edge revoke", "fleet apply", "fleet rollback", "fleet remove")
+@action("edge invite", "join", "edge label", "edge set", "edge revoke", "fleet apply", "fleet rollback", "fleet remove", is_costly=True)
 def manage_edge(run):
     """At the end, the cell goes back to a time before the revocation."""
     enable_enrollment(run)

@@ -121,7 +121,7 @@ def next_second(run):
     return present(run, ["--until", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment))])
 
 
-@action("recover", "kit write", "kit replace", variants=[(cell, verb) for cell in CELLS for verb in ("write", "replace")])
+@action("recover", "kit write", "kit replace", variants=[(cell, verb) for cell in CELLS for verb in ("write", "replace")], is_costly=True)
 def recover_until(run, cell, verb):
     key, kit = key_of(run, cell), new_path(run, "kit")
     with continuous_backup(run, run.site.nodes[cell]) as url:
@@ -132,7 +132,7 @@ def recover_until(run, cell, verb):
             run.operator(node, "recover", url, "--kit", kit, "--address", "127.0.0.1", "--set-aside", "--yes", *past.source)
 
 
-@action("restore", "promote", "kit restore", variants=CELLS)
+@action("restore", "promote", "kit restore", variants=CELLS, is_costly=True)
 def promote_earlier_copy(run, cell):
     key, kit = key_of(run, cell), new_path(run, "kit")
     with continuous_backup(run, run.site.nodes[cell]) as url:

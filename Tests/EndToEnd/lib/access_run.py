@@ -33,6 +33,7 @@ class Action(NamedTuple):
     function: object
     arguments: tuple
     commands: tuple
+    is_costly: bool
 
     def __str__(self):
         return ":".join([self.function.__name__, *self.arguments])
@@ -46,11 +47,11 @@ class Impossible(Exception):
     """The action has nothing to act on now. It must not have changed anything."""
 
 
-def action(*commands, variants=((),)):
+def action(*commands, variants=((),), is_costly=False):
     """Registers a function with the commands that it runs. Each variant is drawn on its own, and has further arguments."""
 
     def register(function):
-        ACTIONS_TO_DRAW.extend(Action(function, (each,) if isinstance(each, str) else each, commands) for each in variants)
+        ACTIONS_TO_DRAW.extend(Action(function, (each,) if isinstance(each, str) else each, commands, is_costly) for each in variants)
         return function
 
     return register
@@ -74,12 +75,12 @@ class Run:
         self.parts = {}
 
     def play(self, actions):
-        """Performs every action, in a random order. If none of the rest is possible, any other comes between."""
+        """Performs every action, in a random order. If none of the rest is possible, any other that is not costly comes between."""
         try:
             self._set_up()
-            rest = self.shuffled(actions)
+            rest, cheap = self.shuffled(actions), [each for each in actions if not each.is_costly]
             for _ in range(DRAWS_PER_ACTION * len(actions)):
-                done = next((each for each in rest + self.shuffled(actions) if self._perform(each)), None)
+                done = next((each for each in rest + self.shuffled(cheap) if self._perform(each)), None)
                 rest = [each for each in rest if each != done]
                 if not rest:
                     break
