@@ -209,8 +209,8 @@ import Testing
 
     @Test func tooManyFieldsAreRefused() {
         let scene = APIScene()
-        let many = (1...2_001).map { "Attribute.\($0).Name=a" }.joined(separator: "&")
-        #expect(elements("Message", scene.form(many)) == ["The request has more than 2000 fields."])
+        let many = (1...4_001).map { "Attribute.\($0).Name=a" }.joined(separator: "&")
+        #expect(elements("Message", scene.form(many)) == ["The request has more than 4000 fields."])
     }
 
     @Test func acceptSelectsJSON() {
