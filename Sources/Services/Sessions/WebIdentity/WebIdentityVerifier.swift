@@ -97,7 +97,17 @@ package final class WebIdentityVerifier {
             throw .invalid("The token's signature is not valid.")
         }
         // The provider may have changed while the keys were fetched.
-        return try WebIdentity(token.claims, provider: try provider(of: token, in: account, known), now: router.now)
+        let identity = try WebIdentity(
+            token.claims,
+            provider: try provider(of: token, in: account, known),
+            now: router.now
+        )
+        // For STS, `azp` replaces `aud`. But a token that the console has obtained for another party signs nobody in (OpenID Connect Core §3.1.3.7).
+        let isForConsole: Bool = issuers.contains { $0.url == token.issuer && $0.console?.id == identity.audience }
+        guard !isForConsole || WebIdentity.texts(token.claims["aud"]).contains(identity.audience) else {
+            throw .invalid("Incorrect token audience")
+        }
+        return identity
     }
 
     func begin(_ account: AccountID, _ address: String) -> Bool {

@@ -168,6 +168,15 @@ import Testing
         #expect(answer.body["person"] == "ada@example.com" && answer.body["isComplete"] == true)
     }
 
+    @Test(arguments: [("'other'", false), ("['other','third']", false), ("['other','console']", true)])
+    func theConsoleMustBeAnAudience(audience: String, isValid: Bool) {
+        let provider = Provider()
+        provider.put("shop", groups: ["shop"])
+        provider.claims.replace("'aud':'console'", with: "'aud':\(audience),'azp':'console'")
+        #expect(provider.offered == (isValid ? ["shop"] : nil))
+        #expect(provider.assume("shop").contains(isValid ? "assumed-role/shop/" : "Incorrect token audience"))
+    }
+
     @Test func aWrongResponseGivesNoToken() {
         let cases: [(String, (Provider) -> Void)] = [
             ("another sign-in", { $0.claims.replace(Provider.nonce, with: "other") }),
