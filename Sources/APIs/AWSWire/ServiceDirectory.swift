@@ -168,9 +168,9 @@ extension HTTPRequest {
     /// Whether this is a request of Smithy RPC v2 with CBOR.
     var speaksCBOR: Bool { header("smithy-protocol") == "rpc-v2-cbor" }
 
-    /// The names in a path `/service/NAME/operation/OPERATION`.
+    /// The names in a path that ends with `/service/NAME/operation/OPERATION`. A client's endpoint may have a path of its own.
     var rpcNames: (service: String, operation: String)? {
-        let parts: [Substring.UTF8View] = path.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 4)
+        let parts: [Substring.UTF8View] = path.utf8.split(separator: UInt8(ascii: "/")).suffix(4)
         guard parts.count == 4, parts.allSatisfy({ $0.allSatisfy { $0 < 0x80 } }) else { return nil }
         return (String(decoding: parts[1], as: UTF8.self), String(decoding: parts[3], as: UTF8.self))
     }

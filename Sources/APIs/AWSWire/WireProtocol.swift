@@ -89,7 +89,10 @@ public enum WireProtocol: Sendable {
         case .cbor(let cbor):
             let kind: AWSErrorKind = cbor.errors[error.kind] ?? error.kind
             var writer = CBORWriter()
-            writer.append(["__type": .string(kind.code), cbor.messageField: message])
+            var members: JSONObject = ["__type": .string(kind.code), cbor.messageField: message]
+            // The SDK for Go reads only this spelling from an error that the model lacks.
+            members["message"] = message
+            writer.append(members)
             var response = Self.cbor(kind.status, requestID, writer.bytes)
             response.headers += Self.queryError(error, request)
             return response

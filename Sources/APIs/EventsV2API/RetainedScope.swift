@@ -128,9 +128,20 @@ struct ClientToken {
         self.text = text
         var hash: [UInt8] = Array(repeating: 0, count: 32)
         hash.withUnsafeMutableBytes { result in
-            JSONValue.object(call.input).bytes.withUnsafeBytes { digest.sha256($0, into: result) }
+            Self.sorted(.object(call.input)).bytes.withUnsafeBytes { digest.sha256($0, into: result) }
         }
         requestDigest = Hexadecimal.text(hash.prefix(16))
+    }
+
+    /// The SDK for Go writes the members of a map in any order.
+    private static func sorted(_ value: JSONValue) -> JSONValue {
+        switch value {
+        case .array(let elements): return .array(elements.map(sorted))
+        case .object(let object):
+            let members: [JSONObject.Member] = object.members.map { .init(key: $0.key, value: sorted($0.value)) }
+            return .object(JSONObject(members.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }))
+        default: return value
+        }
     }
 
     /// Whether this request has made the resource that has the stored values. Throws if another one had the token.

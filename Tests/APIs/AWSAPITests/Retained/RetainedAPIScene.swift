@@ -26,6 +26,8 @@ final class RetainedAPIScene {
 
     let scene: DenyScene
     private(set) var bus = ""
+    /// The path of the client's endpoint.
+    var endpointPath = ""
 
     init(_ scene: DenyScene = DenyScene()) {
         self.scene = scene
@@ -38,7 +40,7 @@ final class RetainedAPIScene {
         var writer = CBORWriter()
         writer.append(DenyScene.object(fields))
         var request = scene.api.plain("", "")
-        request.target = "/service/AWSEventsV2/operation/\(name)"
+        request.target = "\(endpointPath)/service/AWSEventsV2/operation/\(name)"
         request.body = writer.bytes
         request.headers =
             headers + [

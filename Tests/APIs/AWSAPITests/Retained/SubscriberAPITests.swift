@@ -41,6 +41,22 @@ import Testing
         #expect(api.subscribe("s", "'ClientToken':'u'").error.contains("ResourceAlreadyExists"))
     }
 
+    @Test func aClientTokenIgnoresTheOrderOfMembers() throws {
+        let first = api.subscribe("s", "'ClientToken':'t','Tags':{'a':'1','b':'2'}")
+        #expect(try named(api.subscribe("s", "'Tags':{'b':'2','a':'1'},'ClientToken':'t'")) == named(first))
+        #expect(api.subscribe("s", "'ClientToken':'t','Tags':{'a':'2','b':'1'}").error.contains("Mismatch"))
+    }
+
+    @Test func anErrorHasBothSpellingsOfItsMessage() {
+        let body = api.subscribe("s", "'Type':'other'").body
+        #expect(body["message"]?.string?.isEmpty == false && body["message"] == body["Message"])
+    }
+
+    @Test(arguments: ["/busbar", "/a/b", "/service/other"]) func anEndpointMayHaveAPath(path: String) {
+        api.endpointPath = path
+        #expect(api.subscribe("s").error == "")
+    }
+
     @Test func anUpdateReplacesBlocksAndKeepsTheTarget() throws {
         let subscriber = try named(api.subscribe("s", RetainedAPIScene.filter(("DATA", "{'source':['one']}"))))
         func described(after fields: String) -> JSONObject {
