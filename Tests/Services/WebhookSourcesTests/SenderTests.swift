@@ -24,6 +24,9 @@ import Testing
             ("state=bounced", "{'state':'bounced'}"), ("a=1&b=x+y%26&a=2&&c", "{'a':['1','2'],'b':'x y&','c':''}"),
             ("n=%C3%A4&l=%E4", "{'n':'ä','l':'ä'}"), ("payload=text&x=1", "{'payload':'text','x':'1'}"),
             ("{'a':'b=c'}", "{'a':'b=c'}"), ("payload=%5Burgent%5D+hi&x=1", "{'payload':'[urgent] hi','x':'1'}"),
+            ("payload={'a':1}&order=7", "{'a':1,'busbar:form':{'order':'7'}}"), ("payload={'a':1}&", "{'a':1}"),
+            ("payload={}&b=1&b=2", "{'busbar:form':{'b':['1','2']}}"),
+            ("payload=[1]&b=", "{'data':[1],'busbar:form':{'b':''}}"),
         ] {
             #expect(source.post(body, form).status == 200)
             #expect(details(source) == [detail])

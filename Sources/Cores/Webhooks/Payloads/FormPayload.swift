@@ -21,11 +21,25 @@ enum FormPayload {
         if body.starts(with: "payload=".utf8) {
             let value: ArraySlice<UInt8> = body.dropFirst("payload=".utf8.count).prefix { $0 != UInt8(ascii: "&") }
             let json: [UInt8] = PercentEncoding.decode(value, plusIsSpace: true)
-            if beginsLikeJSON(json), !hasFormType || JSONReader.firstError(in: json) == nil { return json }
+            if beginsLikeJSON(json), !hasFormType || JSONReader.firstError(in: json) == nil {
+                return try adding(fields: body[value.endIndex...], to: json)
+            }
         }
         let firstName: ArraySlice<UInt8> = body.prefix { $0 != UInt8(ascii: "=") }
         guard hasFormType, firstName.count < body.count, firstName.allSatisfy(canStandInName) else { return nil }
-        return try object(of: body)
+        return try object(of: body[...])
+    }
+
+    /// Keeps the other fields of a form in a member of its JSON. The caller refuses JSON that is not valid.
+    private static func adding(fields: ArraySlice<UInt8>, to json: [UInt8]) throws(WebhookRefusal) -> [UInt8] {
+        guard fields.contains(where: { $0 != UInt8(ascii: "&") }), JSONReader.firstError(in: json) == nil,
+            let end = json.lastIndex(where: { $0 > 0x20 })
+        else { return json }
+        var opening: [UInt8] = json[end] == UInt8(ascii: "]") ? Array(#"{"data":"#.utf8) + json : Array(json[..<end])
+        if opening.last(where: { $0 > 0x20 }) != UInt8(ascii: "{") { opening.append(UInt8(ascii: ",")) }
+        opening += #""busbar:form":"#.utf8
+        opening += try object(of: fields)
+        return opening + [UInt8(ascii: "}")]
     }
 
     static func beginsLikeJSON(_ bytes: [UInt8]) -> Bool {
@@ -39,7 +53,7 @@ enum FormPayload {
     }
 
     /// Values are strings, and those of a repeated name an array.
-    private static func object(of body: [UInt8]) throws(WebhookRefusal) -> [UInt8] {
+    private static func object(of body: ArraySlice<UInt8>) throws(WebhookRefusal) -> [UInt8] {
         let pairs: [ArraySlice<UInt8>] = body.split(separator: UInt8(ascii: "&"), maxSplits: maximumFields)
         guard pairs.count <= maximumFields else { throw .malformed("The form has more than \(maximumFields) fields.") }
         var fields: [Field] = []
