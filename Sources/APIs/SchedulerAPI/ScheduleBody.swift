@@ -60,13 +60,20 @@ struct ScheduleBody {
 
     /// Checks what the model does not state. AWS reports these faults before those of the role.
     func check(_ zones: any TimeZones) throws(AWSError) {
+        let expression: ScheduleExpression
         do throws(ScheduleError) {
-            _ = try ScheduleExpression(schedule.expression, dialect: .scheduler)
+            expression = try ScheduleExpression(schedule.expression, dialect: .scheduler)
         } catch {
             throw .invalidExpression(schedule.expression, reason: error.description)
         }
-        guard zones.zone(schedule.zone) != nil else {
+        guard let zone = zones.zone(schedule.zone) else {
             throw .unknownZone(schedule.zone, reason: zones.refusal(of: schedule.zone))
+        }
+        if case .at(let once) = expression, zone.instant(ofLocalSeconds: once.localSeconds) == nil {
+            throw .validation(
+                "The schedule would never run: the clocks of \(schedule.zone) skip the time of \(schedule.expression). "
+                    + "Choose another time, or give it in UTC."
+            )
         }
         if mode == "FLEXIBLE", schedule.window == nil {
             throw .validation("A FlexibleTimeWindow of the mode FLEXIBLE needs MaximumWindowInMinutes.")

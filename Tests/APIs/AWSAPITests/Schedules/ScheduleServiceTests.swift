@@ -2,16 +2,28 @@ import AWSWire
 import Authorization
 import EventModel
 import FunctionsAPI
+import MemoryNode
 import MemoryPorts
 import Router
 import SansIO
 import SchedulerAPI
+import Schedules
 import SigV4
 import Testing
 
 /// The service `scheduler`, called as its clients do. The time is 2026-01-15T12:34:56Z.
 @Suite struct ScheduleServiceTests {
-    private let scene = APIScene()
+    /// Berlin's clocks skip the hour from 02:00 on 2027-03-28.
+    private final class Zones: TimeZones {
+        let edition = ""
+
+        func zone(_ name: String) -> ZoneTransitions? {
+            guard name == "Europe/Berlin" else { return OnlyUTC().zone(name) }
+            return ZoneTransitions(initialOffset: 3_600, transitions: [.init(seconds: 1_806_195_600, offset: 7_200)])
+        }
+    }
+
+    private let scene = APIScene(prepare: { $0.zones = Zones() })
     private let role = "arn:aws:iam::111122223333:role/scheduler"
     private let queue = "arn:aws:sqs:us-east-1:111122223333:q"
     private let schedules = "arn:aws:scheduler:us-east-1:111122223333:schedule"
@@ -189,6 +201,17 @@ import Testing
         fails(call("DELETE", "/schedule-groups/g", as: "b"), 403, "AccessDeniedException", "schedule/g/*")
         try declareUser("scheduler:*")
         #expect(call("DELETE", "/schedule-groups/g", as: "b").status == 200)
+    }
+
+    @Test(arguments: [("01:59:59", true), ("02:00:00", false), ("02:59:59", false), ("03:00:00", true)])
+    func aTimeThatTheClocksSkipIsRefused(time: String, exists: Bool) {
+        let zone = #","ScheduleExpressionTimezone":"Europe/Berlin""#
+        let answer = call("POST", "/schedules/s", body("at(2027-03-28T\(time))", zone))
+        if exists {
+            #expect(answer.status == 200)
+        } else {
+            fails(answer, 400, "ValidationException", "would never run")
+        }
     }
 
     @Test func aFaultyExpressionHasAReason() {
