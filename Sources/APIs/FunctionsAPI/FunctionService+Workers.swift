@@ -128,8 +128,6 @@ extension FunctionService {
             "WantsAnswer": .bool(invocation.wantsAnswer),
             "Payload": .string(String(decoding: invocation.payload, as: UTF8.self)),
         ]
-        // Workers of 0.5.0 use ReportResult only if they are told so.
-        if invocation.wantsAnswer { members["TakesResult"] = true }
         if !invocation.traceHeader.isEmpty { members["TraceHeader"] = .string(invocation.traceHeader) }
         members["ClientContext"] = invocation.clientContext.map(JSONValue.string)
         if let (name, version) = workers.version(of: invocation) {

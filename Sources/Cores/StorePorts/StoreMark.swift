@@ -9,8 +9,6 @@ public struct StoreMark: Equatable, Sendable {
     public static let newestFormat: UInt8 = 12
     /// The format that all members must read before a pull queue is stored. It makes a store one of format 8.
     public static let formatWithPulling: UInt8 = 12
-    /// The format that all members must read before rows are stored that version 0.5.0 would misread or drop.
-    public static let formatWithKeeping: UInt8 = 11
     /// The format of version 0.6.0. Every member of a cell reads it, so changes up to it need no check.
     public static let oldestMemberFormat: UInt8 = 11
     /// From this format on, changes refer to earlier ones, back to the latest mark. So whoever repeats the log begins at a mark.

@@ -92,7 +92,7 @@ public struct Target: Sendable, Equatable {
     package var subscription: Subscription?
     /// Read it with ``CatalogState/author(of:rule:on:)``.
     package var author: TargetAuthor?
-    /// Whether another account has put it. False for the targets of version 0.4.0.
+    /// Whether another account has put it. False for targets that were stored in format 5 or earlier.
     package var isSubscribed: Bool = false
 
     package init(key: UInt64, id: String, arn: String, definition: JSONObject) {
@@ -147,16 +147,13 @@ extension TargetRevision {
     /// Whether the deliveries are invocations that a caller of Invoke left to this cell, and not events of a rule.
     package var isInvocation: Bool { rule == Self.invocationRule }
 
-    /// Whether the target is a retained bus, which version 0.5.0 would take for a missing resource.
+    /// Whether the target is a retained bus.
     package var leadsToRetainedBus: Bool { ARN(target.arn)?.resource.utf8.starts(with: "event-busv2/".utf8) ?? false }
 
-    /// Whether the `InputTemplate` is `{% … %}`, in place of which version 0.5.0 would send the whole event.
+    /// Whether the `InputTemplate` is `{% … %}`.
     package var hasExpression: Bool {
         target.definition["InputTransformer"]?.object?["InputTemplate"]?.string.map(Expression.isExpression) ?? false
     }
-
-    /// Whether version 0.5.0 would misread the revision.
-    package var needsFormat7: Bool { leadsToRetainedBus || hasExpression }
 
     private static let pipePrefix: String = "pipes:"
 

@@ -15,12 +15,6 @@ struct CatalogWrite {
         self.deltas = deltas
         changes = deltas.map { delta in
             var change = delta.change
-            if case .rule(let bus, _, let rule?) = delta, rule.isPaused(on: bus) {
-                change.minimumFormat = StoreMark.formatWithKeeping
-            }
-            if case .revision(_, let revision?) = delta, revision.needsFormat7 {
-                change.minimumFormat = StoreMark.formatWithKeeping
-            }
             if case .record(let record) = delta { change.minimumFormat = record.minimumLogFormat }
             return change
         }

@@ -90,7 +90,6 @@ extension CellStateEndpoints {
     }
 
     private static func member(_ name: String, _ reply: PeerReply) -> SettingsChangeView.Member {
-        guard reply.status != 404 else { return .init(name, failing: "upgrade it first") }
         guard reply.status == 200, let object = JSONObject(untrusted: reply.body) else {
             return .init(name, failing: String(decoding: reply.body.prefix(1_024), as: UTF8.self))
         }

@@ -21,7 +21,6 @@ struct RootKeyVerification {
             links.exchange(candidate.encoded, path: Self.path, with: other.address, timeout: Self.timeout) { result in
                 switch result {
                 case .success(let reply) where reply.status == 200: break
-                case .success(let reply) where reply.status == 404: problems.append("\(other.name): upgrade it first")
                 case .success(let reply):
                     problems.append("\(other.name): \(String(decoding: reply.body, as: UTF8.self))")
                 case .failure(let error): problems.append("\(other.name): \(error.message)")

@@ -30,9 +30,8 @@ extension AccountMoves {
             bytes: UInt64(max(0, usage.storedBytes + usage.archivedBytes + usage.keptBytes))
         )
         for service in router.durableServices.all { service.addRequirements(of: account, to: &offer) }
-        offer.services[Self.releaseEntry] = 1
         let format: UInt8 = router.durableServices.all.map { $0.minimumFormat(of: account) }.max() ?? 0
-        if format > StoreMark.oldestMemberFormat { offer.services[Self.formatEntry] = format }
+        offer.services[Self.formatEntry] = max(format, StoreMark.oldestMemberFormat)
         return offer
     }
 
@@ -203,7 +202,6 @@ extension AccountMoves {
             )
         }
         for (name, format) in offer.services.sorted(by: { $0.key < $1.key }) where name != Self.formatEntry {
-            if ServiceList.features.contains(name) { continue }
             if case .failure(let fault) = services.service(name, reading: format) { return completion(fault.text) }
         }
         let figures = context.store.statistics
@@ -232,17 +230,15 @@ extension AccountMoves {
         }
     }
 
-    /// Stands among the services of an offer, with the log format that the account's rows need. Version 0.5.0 refuses the name.
+    /// Stands among the services of every offer, with the log format that the account's rows need. A cell that is too old to run
+    /// beside this one refuses the name.
     private static let formatEntry: String = "store-format"
     private static let formatAdvice: String =
         "the account has data of a later version than the cell runs. Upgrade all its members first"
-    /// Every offer names this service of version 0.5.0, so that an older cell refuses the account, whose rows it could misread.
-    private static let releaseEntry: String = "missing-periods"
 
-    /// The refusal of another cell, with the cause in place of a service that stands for a version.
+    /// The refusal of another cell, with the cause in place of the name ``formatEntry``.
     static func explained(_ refusal: String) -> String {
-        if refusal.contains("lacks the service \(formatEntry),") { return formatAdvice }
-        guard refusal.contains("lacks the service \(releaseEntry),") else { return refusal }
+        guard refusal.contains("lacks the service \(formatEntry),") else { return refusal }
         let oldest: String = PeerReleases.oldest
         return "the cell runs a release before \(oldest). Upgrade it to \(oldest) or later first"
     }

@@ -2,14 +2,6 @@ import PeerProtocol
 import ServiceKit
 
 extension ServiceList {
-    /// The features that version 0.5.0 names as services, in an offer or with an empty piece. They have no data of their own.
-    static let features: Set<String> = [
-        "api-destination-settings", "function-destinations", "log-group-keys", "mqtt-destination-settings",
-        "mqtt-source-settings", "networks", "original-cloudevents", "paused-endpoints", "quoted-paths",
-        "quoted-pipe-paths", "remote-targets", "signed-webhooks", "subscribed-targets", "subscriber-letters",
-        "webhook-source-settings",
-    ]
-
     /// The service that can adopt pieces with this name and format.
     func service(_ name: String, reading format: UInt8) -> Result<any DurableService, MoveFault> {
         guard let service = self[name] else {
@@ -27,7 +19,6 @@ extension ServiceList {
         switch piece {
         case .service(let name, let format, let rows):
             move.totals.services[name, default: 0] += UInt64(rows.count)
-            if rows.isEmpty, Self.features.contains(name) { return completion(.success(())) }
             switch service(name, reading: format) {
             case .success(let service): service.adopt(piece, in: move, completion: completion)
             case .failure(let fault): completion(.failure(fault))

@@ -56,7 +56,7 @@ enum LetterClient {
 
     func send(_ body: LetterInput) throws -> JSONObject {
         switch self {
-        case .admin(let client): return try Self.send(body, to: client)
+        case .admin(let client): return try client.call(\.letters, body)
         case .tenant(var calls):
             guard body.account == nil else {
                 throw ValidationError("An access key shows its own account: omit --account.")
@@ -76,13 +76,6 @@ enum LetterClient {
             input["rule"] = .string(rule)
             return try calls.call(operation, input)
         }
-    }
-
-    private static func send(_ body: LetterInput, to client: AdminClient) throws -> JSONObject {
-        guard body.isSelection else { return try client.call(\.letters, body) }
-        var selecting: LetterInput = body
-        selecting.action = body.action.map { $0 + LetterInput.selectionSuffix }
-        return try client.call(\.letters, selecting)
     }
 
     /// Whether the ARN of a subscriber's rule stands for its letters.

@@ -30,9 +30,6 @@ struct AccountCommand: AsyncParsableCommand {
         var organizationPath: [String] = []
         @Flag(help: "Take the account out of its organization.")
         var noOrganization: Bool = false
-        /// The default. Version 0.5.0 needed it.
-        @Flag(help: .hidden)
-        var keepOrganization: Bool = false
         @Option(parsing: .upToNextOption, help: "Quotas: NAME=NUMBER, or NAME= for the general one.")
         var quota: [String] = []
         @Flag(help: "Add the account although another cell is known to host it.")
@@ -46,8 +43,8 @@ struct AccountCommand: AsyncParsableCommand {
             guard organization != nil || organizationPath.isEmpty else {
                 throw ValidationError("--organization-path needs --organization.")
             }
-            guard [organization != nil, noOrganization, keepOrganization].count(where: { $0 }) <= 1 else {
-                throw ValidationError("Give only one of --organization, --no-organization and --keep-organization.")
+            guard organization == nil || !noOrganization else {
+                throw ValidationError("Give only one of --organization and --no-organization.")
             }
         }
 

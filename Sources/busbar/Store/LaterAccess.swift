@@ -179,7 +179,7 @@ struct LaterAccess {
         }
     }
 
-    /// If the later state is that of a single node of 0.5.0 or earlier, gives its identities to the file. Returns what there is to say.
+    /// If the later state has its identities in a file (up to format 6), gives them to the file. Returns what there is to say.
     func updateIdentityFile(from stored: StoredIdentities, after found: Found) throws -> [String] {
         guard stored.areInFile else { return [] }
         if config == nil, node == nil {

@@ -53,7 +53,7 @@ extension NodePromotion {
         return plan
     }
 
-    /// The store of a single node of 0.5.0 or earlier has its identities in a file.
+    /// Up to format 6, the store of a single node may have its identities in a file.
     private func change(from latest: RestoreRules.State, by rules: RestoreRules) throws -> AccessChange {
         let store: StandbyStore = try StandbyStore.open(configuration: node.store)
         defer { store.close() }

@@ -16,8 +16,11 @@ enum IdentityPlace {
     case file(String, sealing: () throws -> SealingKey)
 
     func tenants() throws -> [TenantFiles.Tenant] {
-        guard case .running(let client, _) = self else { return try identities().tenants }
-        return try client.call(\.tenants).tenants.map { try TenantFiles.Tenant($0) }
+        switch self {
+        case .running(let client, _): try client.call(\.tenants).tenants.map { try TenantFiles.Tenant($0) }
+        case .file(let path, _): IdentitySet(try IdentityFile.load(path)).tenants
+        case .stopped(let files): try files.book().identities.tenants
+        }
     }
 
     func keys(_ query: IdentityQuery) throws -> [KeysView.Key] {
@@ -46,13 +49,8 @@ enum IdentityPlace {
             try Self.requireStoppedCell(files)
             view = IdentityChangeView(try files.apply(change))
             Self.sayQueued(files)
-        case .running(let client, let configuration):
-            do {
-                view = try client.callUntilDecided(route, input)
-            } catch let failure as AdminClient.Failure where failure.status == 404 {
-                guard try client.runsFormerRelease() else { throw failure }
-                view = try Self.submit(at: configuration, to: client) { IdentityChangeView(try $0.apply(change)) }
-            }
+        case .running(let client, _):
+            view = try client.callUntilDecided(route, input)
         }
         for warning in view.warnings { StandardStreams.say("warning: \(warning)") }
         return view
@@ -88,35 +86,15 @@ enum IdentityPlace {
         StandardStreams.say("The node does not respond at \(place). It takes the change with its next start or reload.")
     }
 
-    /// Queues a change in the files of a running node, and has the node take it. This needs no route of the leader.
-    static func submit<Value>(at configuration: String?, to client: AdminClient, _ edit: (TenantFiles) throws -> Value)
-        throws -> Value
-    {
-        guard let configuration else { throw formerRelease }
+    /// Queues a change in the files of a running node, and has the node take it.
+    static func submit(at configuration: String, to client: AdminClient, _ edit: (inout TenantBook) throws -> Void) throws {
         let files: TenantFiles = try TenantFiles(configuration)
-        let value: Value = try edit(files)
+        try files.edit(edit)
         let lines: [String] = try client.callUntilDecided(\.reload, .with { _ in }).lines
         guard try !files.hasPendingCommands else {
             let refusals: [String] = lines.filter { $0.hasPrefix("refused: ") }.map(TerminalText.escaped)
-            let text: String =
-                "The change is not in force: \(files.configuration.node) has not taken it. If it still runs the last "
-                + "release, it takes it after `busbar cell restart`."
+            let text: String = "The change is not in force: \(files.configuration.node) has not taken it."
             throw AdminClient.Failure(description: ([text] + refusals).joined(separator: "\n"))
-        }
-        return value
-    }
-
-    private static let formerRelease: AdminClient.Failure = AdminClient.Failure(
-        description: "The cell's leader runs the last release. Run the command on the machine of an upgraded member."
-    )
-
-    private func identities() throws -> IdentitySet {
-        switch self {
-        case .file(let path, _): return IdentitySet(try IdentityFile.load(path))
-        case .stopped(let files): return try files.book().identities
-        case .running(_, let configuration):
-            guard let configuration else { throw Self.formerRelease }
-            return try TenantFiles(configuration).book().identities
         }
     }
 
@@ -125,28 +103,13 @@ enum IdentityPlace {
         _ query: IdentityQuery,
         otherwise list: (IdentitySet) -> View
     ) throws -> View {
-        var reason: String?
-        if case .stopped = self { reason = "The node does not respond" }
-        if case .running(let client, _) = self {
-            do { return try client.callUntilDecided(route, query) } catch let failure as AdminClient.Failure {
-                guard failure.status == 404 else { throw failure }
-                reason = "The cell's leader runs the last release"
-            }
-        }
-        let view: View = list(try identities())
-        if let reason { StandardStreams.say("\(reason), so what tenants have created through IAM is not known.") }
-        return view
-    }
-}
-
-extension AdminClient {
-    /// Whether the leader lacks the routes about identities, as version 0.5.0 does.
-    func runsFormerRelease() throws -> Bool {
-        do {
-            _ = try callUntilDecided(\.keys, IdentityQuery(id: "none"))
-            return false
-        } catch let failure as Failure where failure.status == 404 {
-            return true
+        switch self {
+        case .running(let client, _): return try client.callUntilDecided(route, query)
+        case .file(let path, _): return list(IdentitySet(try IdentityFile.load(path)))
+        case .stopped(let files):
+            let view: View = list(try files.book().identities)
+            StandardStreams.say("The node does not respond, so what tenants have created through IAM is not known.")
+            return view
         }
     }
 }

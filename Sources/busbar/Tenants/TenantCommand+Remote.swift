@@ -13,8 +13,6 @@ extension TenantCommand.Add {
         while true {
             do {
                 return try client.callUntilDecided(\.addTenants, input)
-            } catch let failure as AdminClient.Failure where failure.status == 404 {
-                return try sendEach(of: input, to: client)
             } catch let failure as AdminClient.Failure where failure.otherCell != nil && .now < deadline {
                 usleep(200_000)
             } catch let failure as AdminClient.Failure where failure.isTemporary && clientToken == nil {
@@ -22,31 +20,6 @@ extension TenantCommand.Add {
                 throw AdminClient.Failure(description: "\(failure). \(advice) \(input.clientToken)")
             }
         }
-    }
-
-    /// For a leader of version 0.5.0.
-    private func sendEach(of batch: AddTenantsInput, to client: AdminClient) throws -> AddedTenantsView {
-        let present: Set<String> = Set(try client.call(\.tenants).tenants.map(\.account))
-        var view: AddedTenantsView = try .with { _ in }
-        for tenant in batch.tenants {
-            var input: AddTenantInput = try AddTenantInput(json: batch.json)
-            input.account = tenant.account
-            input.name = tenant.name
-            var entry: AddedTenantsView.Tenant = try .with { $0.account = tenant.account }
-            do {
-                let added: AddedTenantView = try client.callUntilDecided(\.addTenant, input)
-                (entry.accessKeyId, entry.secretAccessKey) = (added.accessKeyId, added.secretAccessKey)
-                view.warnings += added.warnings
-            } catch let failure as AdminClient.Failure where failure.status != 409 || !present.contains(tenant.account)
-            {
-                guard !view.tenants.isEmpty else { throw failure }
-                // The secrets of the others must still be shown.
-                view.warnings.append("Account \(tenant.account) and those after it were not added: \(failure)")
-                break
-            } catch is AdminClient.Failure {}
-            view.tenants.append(entry)
-        }
-        return view
     }
 }
 

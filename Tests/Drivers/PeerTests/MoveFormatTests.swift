@@ -48,21 +48,14 @@ import Testing
         #expect(refusal(ofFormat: StoreMark.newestFormat + 1)?.contains("Upgrade all its members first") == true)
     }
 
-    @Test func theFeaturesThatTheLastReleaseNamesAreAccepted() {
-        var offer = scene.peers.cell(0).parts.moves.offer(for: scene.a)
-        for name in ["quoted-paths", "networks", "remote-targets"] { offer.services[name] = 1 }
-        var refusals: [String?] = []
-        for _ in 0...1 {
-            scene.peers.cell(1).parts.moves.refusal(of: offer, for: scene.a) { refusals.append($0) }
-            offer.services["unknown"] = 1
-            scene.peers.run(.seconds(1))
-        }
-        #expect(refusals.map { $0?.contains("lacks the service unknown") } == [nil, true])
+    /// A cell of the last release may still have members of the one before.
+    @Test func everyOfferNamesAFormat() {
+        let offer = scene.peers.cell(0).parts.moves.offer(for: scene.a)
+        #expect(offer.services["store-format"] == StoreMark.oldestMemberFormat)
     }
 
-    @Test(arguments: [("missing-periods", "a release before 0.5.0"), ("store-format", "Upgrade all its members")])
-    func theRefusalOfAnEarlierVersionNamesTheStep(service: String, step: String) {
-        let refusal = "the cell lacks the service \(service), which the account uses. Upgrade it first"
-        #expect(AccountMoves.explained(refusal).contains(step))
+    @Test func theRefusalOfAnEarlierVersionNamesTheStep() {
+        let refusal = "the cell lacks the service store-format, which the account uses. Upgrade it first"
+        #expect(AccountMoves.explained(refusal).contains("a release before 0.6.0. Upgrade it to 0.6.0"))
     }
 }

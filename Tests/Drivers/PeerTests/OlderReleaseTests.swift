@@ -62,8 +62,8 @@ import Testing
             scene.run(.seconds(60))
         }
         #expect(older.events == 0)
-        #expect(logged.count == 1 && logged.allSatisfy { $0.contains("cell c1") && $0.contains("Upgrade it to 0.5.0") })
-        #expect(scene.cell(0).forwarder.cells.first?.trouble?.contains("Upgrade it to 0.5.0") == true)
+        #expect(logged.count == 1 && logged.allSatisfy { $0.contains("cell c1") && $0.contains("Upgrade it to 0.6.0") })
+        #expect(scene.cell(0).forwarder.cells.first?.trouble?.contains("Upgrade it to 0.6.0") == true)
         scene.machines[1].requestHandler = upgraded
         scene.run(.seconds(900))
         #expect(scene.numbers(b, on: 1).sorted() == ["1", "2", "3"])
@@ -101,7 +101,7 @@ import Testing
             channel.hear(ChannelMessage(.answer, number: question.number, body: $0))
         }
         scene.run(.milliseconds(100))
-        #expect(older.events == 0 && failure?.message.contains("Upgrade it to 0.5.0") == true)
+        #expect(older.events == 0 && failure?.message.contains("Upgrade it to 0.6.0") == true)
     }
 
     @Test func aCallToACellThatStatesAnOlderVersionFailsAtOnce() {
@@ -116,15 +116,15 @@ import Testing
             scene.run(.seconds(1))
             return failure
         }
-        let refusal = failure(stating: "busbar/0.4.0")
-        #expect(refusal?.code == .unavailable && refusal?.message.contains("Upgrade it to 0.5.0") == true)
-        #expect(failure(stating: "busbar/0.5.0")?.code == .unsupported, "the other cell has read it")
+        let refusal = failure(stating: "busbar/0.5.0")
+        #expect(refusal?.code == .unavailable && refusal?.message.contains("Upgrade it to 0.6.0") == true)
+        #expect(failure(stating: "busbar/0.6.0")?.code == .unsupported, "the other cell has read it")
     }
 
     @Test func versionsCompareByNumber() {
-        #expect(["busbar/0.1.0", "busbar/0.4.12", "0.4.0"].allSatisfy(PeerReleases.isOutdated))
+        #expect(["busbar/0.1.0", "busbar/0.5.12", "0.4.0"].allSatisfy(PeerReleases.isOutdated))
         #expect(
-            !["busbar/0.5.0", "busbar/0.10.0", "busbar/1.0.0", "", "bench"].contains(where: PeerReleases.isOutdated)
+            !["busbar/0.6.0", "busbar/0.10.0", "busbar/1.0.0", "", "bench"].contains(where: PeerReleases.isOutdated)
         )
     }
 }

@@ -187,6 +187,5 @@ import Testing
             return failure.message.exposed(for: .sender)
         }
         #expect(lines[0].contains("the expression gives 2") && lines[1].contains("at position 26 (T2001)"))
-        #expect(CatalogWrite([.revision(key: 1, revision)]).changes[0].minimumFormat == StoreMark.formatWithKeeping)
     }
 }

@@ -108,7 +108,7 @@ package struct RestoreRules {
     /// What a store changes of the access in the latest state. The rows of an account that it does not host give none.
     package func change(from latest: State, to store: any OfflineStore) throws -> AccessChange {
         let restored: State = try latestState(of: store)
-        // The store of a single node of 0.5.0 or earlier may name no accounts.
+        // Up to format 6, the store of a single node may name no accounts.
         let knowsAccounts: Bool = !restored.accounts.isEmpty || !latest.accounts.isEmpty
         let served: (AccountID) -> Bool = { !knowsAccounts || restored.accounts.contains($0) }
         return try access(in: restored).limited(to: served).replacing(access(in: latest).limited(to: served))

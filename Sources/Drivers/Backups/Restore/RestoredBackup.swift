@@ -8,7 +8,7 @@ package struct RestoredBackup: Equatable, Sendable {
     package let time: Timestamp
     let restoredAt: Timestamp
 
-    /// Rows below `leader/` are not encrypted, also in version 0.2.0.
+    /// Rows below `leader/` are not encrypted, in any format.
     package static let key: String = "leader/restored-backup"
 
     package init(of time: Timestamp, restoredAt: Timestamp) {

@@ -2,8 +2,8 @@ import EventModel
 
 /// Tells the nodes of other cells that this release runs beside from older ones.
 ///
-/// A node states its version in gossip. Without gossip, the first frame for a node has the shared form, which an older release refuses
-/// without taking an event.
+/// A node states its version in gossip. Without gossip, the first frame for a node has the shared form, which a release before 0.5.0
+/// refuses without taking an event.
 public final class PeerReleases {
     /// The version that a node states in gossip; nil if it is not present there.
     public var statedVersion: (NodeIdentity) -> String? = { _ in nil }
@@ -15,7 +15,7 @@ public final class PeerReleases {
     private var reported: Set<NodeIdentity> = []
 
     /// The last release, which is the only other one that this release runs beside.
-    public static let oldest: String = "0.5.0"
+    public static let oldest: String = "0.6.0"
     /// What an operator must do about an older node.
     public static let remedy: String = "Upgrade it to \(oldest) or later (docs/operations/upgrades.md)."
     private static let maximumNodes: Int = 131_072

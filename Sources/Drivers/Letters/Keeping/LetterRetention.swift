@@ -2,14 +2,12 @@ import EventModel
 import Queues
 import SansIO
 import ServiceKit
-import StorePorts
 
 /// How long an account wants its letters to be kept, in all regions.
 struct LetterRetention: ResourceRecord {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("letter-retention")
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "retentions of kept letters"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
     /// A full account needs this to make room.
     static let replacesResource: Bool = true
 

@@ -27,7 +27,7 @@ final class CellFitness {
     private var reported: [UnfitCause: String] = [:]
     private var problems: [MemberProblem] = []
     private var reports: [UInt64: MemberReport] = [:]
-    /// The members whose latest report is of a version before 0.5.0. This member takes none of their other messages, because as
+    /// The members whose latest report is of a version before 0.6.0. This member takes none of their other messages, because as
     /// the leader they would skip rows.
     private(set) var outdated: Set<UInt64> = []
 

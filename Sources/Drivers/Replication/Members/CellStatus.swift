@@ -12,7 +12,7 @@ package struct CellStatus: Sendable {
         package var silence: Duration?
         /// The newest format of changes that the member's program reads, as far as the active member knows.
         package var format: UInt8?
-        /// Whether it is refused, because it runs a version before 0.5.0.
+        /// Whether it is refused, because it runs a version before 0.6.0.
         package var isOutdated: Bool = false
         /// Whether the member's disk has too little room, as far as the active member knows.
         package var isFull = false

@@ -17,7 +17,7 @@ package struct FileInput: Codable, Equatable, Sendable {
     /// What the cell assumes that a file has had, when it sees it for the first time.
     package struct First: Codable, Equatable, Sendable {
         package var entries: [String: String]
-        /// Whether a node of 0.5.0 or earlier has written the file, so that its accounts count as made by commands.
+        /// Whether a node has written the file, as nodes did up to format 6, so that its accounts count as made by commands.
         package var isAdopted: Bool
 
         package init(_ entries: [String: String], isAdopted: Bool = false) {
@@ -35,7 +35,7 @@ package struct FileInput: Codable, Equatable, Sendable {
     package var changes: [String: String?] = [:]
     /// The bare digests of new keys that the file has, but that are not among its entries, because of an error.
     package var pendingSecrets: [String]?
-    /// Whether a node of 0.5.0 or earlier has written the file. It then takes over nothing that commands have made.
+    /// Whether the file has a `cellVersion`, which only nodes wrote. It then takes over nothing that commands have made.
     package var isWrittenByNode: Bool?
     /// Whether the operator agrees that accounts which the file cannot remove leave it, and keep their keys.
     package var disowns: Bool?

@@ -40,7 +40,7 @@ struct Declaration: Equatable {
     var applied: String?
     /// The value in each member's file, as far as the cell has dealt with it.
     var files: [String: String] = [:]
-    /// Whether it comes from an identity file that a node of 0.5.0 or earlier has written.
+    /// Whether it comes from an identity file that a node has written, as nodes did up to format 6.
     var isAdopted: Bool = false
 
     /// It has no further slash, so it does not go with a parent.
@@ -111,10 +111,10 @@ struct FileVersions: Equatable {
 
 /// What the cell remembers of the operator's files.
 extension CellState {
-    /// Whether a release after 0.5.0 has taken over the identities. Until then, those of a single node are in its file.
+    /// Whether the store has taken over the identities. Up to format 6, those of a single node may be in its file.
     package var hasAdoptedFiles: Bool { entries[FileVersions.key(.identities)] != nil }
 
-    /// Whether the identities include some of a file that a node of 0.5.0 or earlier has written.
+    /// Whether the identities include some of a file that a node has written.
     package var hasAdoptedEntries: Bool { declarations(of: .identities).contains(where: \.isAdopted) }
 
     /// The keys of the entries that the identity file owns.

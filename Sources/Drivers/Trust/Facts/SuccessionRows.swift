@@ -28,7 +28,7 @@ package struct SuccessionRows: Equatable, Sendable {
     var names: [String] = []
     private var claimed: CellSuccession?
 
-    /// Version 0.2.0 leaves the rows below `leader/` unencrypted too, so a node can go back to it.
+    /// The rows below `leader/` are not encrypted.
     package static let prefix: String = "leader/succession/"
     package static let ownKey: String = prefix + "own"
     package static let successorKey: String = prefix + "successor"

@@ -5,7 +5,7 @@ import SansIO
 package struct EdgeLabels: JSONRecord, Equatable, Sendable {
     package var labels: [String: String]
     package var variables: [String: String]
-    /// When the operator has last changed them, in milliseconds since 1970; 0 if that was before release 0.5.0. The later ones win.
+    /// When the operator has last changed them, in milliseconds since 1970; 0 if the row is of format 5 or earlier. The later ones win.
     package var edited: Int64
 
     package init(labels: [String: String], variables: [String: String], edited: Int64) {

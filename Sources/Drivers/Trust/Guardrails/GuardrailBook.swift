@@ -180,7 +180,7 @@ package struct GuardrailBook: StatementBook, Sendable {
 struct GuardrailRecord: JSONRecord, Sendable {
     let attachments: [String]
     let policy: String
-    /// Absent in the records of version 0.4.0, which ignores it.
+    /// Absent in the records of format 5.
     let version: Int?
 
     init(_ guardrail: Guardrail) {

@@ -28,7 +28,7 @@ extension Issuer {
         guard NodeInvitation.isName(cell), isEnrolled(cell) || !isGranted && registry.gateways.contains(cell) else {
             return completion(.failure(TrustRefusal("no node of a cell \(cell.prefix(64)) is enrolled", status: 404)))
         }
-        // A grant applies only once it is stored, because the store refuses it while a member runs an earlier release.
+        // A grant applies only once it is stored.
         write([Registry.gatewayRow(cell, isGranted: isGranted)]) { [self] error in
             if let error { return completion(.failure(.unavailable("the grant cannot be stored: \(error)"))) }
             _ = registry.setGateway(cell, isGranted: isGranted)

@@ -46,7 +46,7 @@ extension Issuer {
     /// Ends all credentials of a holder here. The caller lists the entries, and then stores the change.
     func withdrawCredentials(of cell: String, _ policy: IssuancePolicy) -> Withdrawal {
         let id: String = Registry.holderID(policy.signer.kind, cell)
-        // A holder without a row gets none, because a cell with a member of release 0.3.0 could not store it.
+        // A holder without a row gets none.
         let remainder: RecoveryHolder? = registry.credentials[id].map { known in
             let keys: [String] = (known.revoked ?? []) + known.credentials.map(\.key)
             return RecoveryHolder(
@@ -185,7 +185,6 @@ extension Issuer {
         }
         write([registry.set(holder == RecoveryHolder() ? nil : holder, as: id)]) { [self, holder] error in
             guard let error else { return completion(.success(issued)) }
-            // The store refuses the row while a member runs an earlier release.
             if registry.credentials[id] == holder { _ = registry.set(former, as: id) }
             completion(.failure(error))
         }

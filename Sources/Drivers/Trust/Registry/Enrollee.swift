@@ -58,7 +58,7 @@ package struct Enrollee: Equatable, Sendable {
     package var ownNames: [String] = []
     var endings: [Ending] = []
     package var revoked: Int64?
-    /// When a node has enrolled; nil if it was adopted, or if release 0.3.0 has rewritten its row.
+    /// When a node has enrolled; nil if it was adopted, or if its row is of format 4.
     var enrolled: Int64?
     /// When an edge's latest certificate was issued.
     package var issued: Int64 = 0

@@ -1,7 +1,7 @@
 import EventModel
 import SansIO
 
-/// The row of a node, as release 0.3.0 reads it.
+/// The row of a node, since format 4.
 private struct NodeRow: JSONRecord {
     var cell: String
     var node: String
@@ -13,7 +13,7 @@ private struct NodeRow: JSONRecord {
     var enrolled: Int64?
 }
 
-/// The row of an edge, as release 0.3.0 reads it.
+/// The row of an edge, since format 4.
 private struct EdgeRow: JSONRecord {
     var uri: String
     var dnsNames: [String]
@@ -21,7 +21,7 @@ private struct EdgeRow: JSONRecord {
     var certificate: String
     var fingerprint: String
     var issued: Int64
-    /// Release 0.3.0 drops it, and it is then read from the certificate.
+    /// A row of format 4 may lack it, and it is then read from the certificate.
     var start: Int64?
     var expires: Int64
     var serials: [EdgeSerial]

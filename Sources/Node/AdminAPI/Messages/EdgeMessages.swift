@@ -28,7 +28,7 @@ package struct EdgeListing: AdminOutput, JSONRecord {
         package var keptAddress: String?
         /// Nil from an earlier release.
         package var problems: [EdgeProblem]?
-        /// The problem `unrouted`. The commands of release 0.3.0 cannot read it among the others.
+        /// The problem `unrouted`, which is not among ``problems``.
         package var unrouted: EdgeProblem?
         /// The kept letters on the edge at its last contact; nil if it runs an earlier release.
         package var keptLetters: Int?

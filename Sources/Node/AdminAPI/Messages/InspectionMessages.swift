@@ -84,7 +84,7 @@ package struct LetterInput: AdminBody {
 
     /// Ignoring a misspelled filter would widen a purge or a redrive to the whole queue.
     package static var isClosed: Bool { true }
-    /// May end the action of a request with ``isSelection``. Version 0.5.0 requires it there.
+    /// May end the action of a request with ``isSelection``. The commands of 0.6.0 send it.
     package static let selectionSuffix: String = "-selected"
 
     package var isSelection: Bool { ids != nil || eventIds != nil || from != nil }

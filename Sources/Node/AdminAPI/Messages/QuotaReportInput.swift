@@ -12,7 +12,7 @@ struct QuotaReportInput: AdminInput, Equatable {
     /// Nil for all.
     var accounts: Set<AccountID>?
 
-    /// Other parameters are ignored, as in version 0.4.0.
+    /// Other parameters are ignored.
     init(_ request: HTTPRequest, rest: String) throws {
         let prefix: String = "accounts="
         let fields: [Substring] = request.target.drop { $0 != "?" }.dropFirst().split(separator: "&")

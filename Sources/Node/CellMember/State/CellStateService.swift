@@ -147,9 +147,7 @@ final class CellStateService: @unchecked Sendable {
             (report, plan) = try await withState { try $0.reload(for: occasion, with: reload.consent) }
             let isKnown = try await withState { $0.state != nil }
             if !isKnown { _ = try await exchangeWithAnyLeader(&report) }
-            var response = try await exchangeWithAnyLeader(&report)
-            // The leader may have changed to one of 0.5.0.
-            if response.takesInputs != true { response = try await exchangeWithAnyLeader(&report) }
+            let response: StateResponse = try await exchangeWithAnyLeader(&report)
             report.needsRestart += response.needsRestart
             if !response.isPropagated { await awaitPropagation(&report) }
         } catch {

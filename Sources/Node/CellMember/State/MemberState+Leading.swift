@@ -12,7 +12,6 @@ extension MemberState {
     func prepareTakeover(rows: [ConfigurationEntry], term: UInt64) throws -> NodeConfiguration {
         let stored = try CellState(rows: rows, known: state)
         (state, version) = (stored, StateVersion(term: term, revision: stored.revision))
-        leaderTakesInputs = true
         ReloadLog.writeChanges(try reload(for: .start).report, to: log)
         let next = merge(try nextRequest().submission, into: stored).state
         uncommitted = next.revision == stored.revision ? nil : next
@@ -45,11 +44,6 @@ extension MemberState {
         if merge.state.revision != former.revision {
             do {
                 try leader.commit(merge.state, after: former)
-            } catch let error as StoreError
-                where error.message == StoreError.upgradeRequired
-                && request.submission.commands?.contains(where: \.needsUpgrade) == true
-            {
-                return try respond(toRestOf: request, from: member)
             } catch {
                 if member == nil, uncommitted.map({ StateChanges.lines(from: $0, to: merge.state) }) != [] {
                     uncommitted = merge.state
@@ -71,17 +65,6 @@ extension MemberState {
         }
         let known = member == nil ? version : request.version
         return leader.response(to: known, guarded.verdict, state: merge.state, members: memberNames)
-    }
-
-    /// The commands that need an upgrade stay in the member's queue, and must not hold back anything else.
-    private func respond(toRestOf request: StateRequest, from member: String?) throws -> StateResponse {
-        var rest: StateRequest = request
-        rest.submission.commands?.removeAll(where: \.needsUpgrade)
-        var response: StateResponse = try respond(to: rest, from: member)
-        for change in (request.submission.commands ?? []).filter(\.needsUpgrade).flatMap(\.changes) {
-            response.verdict.invalid[change.key] = "it is not deactivated, so delete it: \(StoreError.upgradeRequired)"
-        }
-        return response
     }
 
     /// Changes the cell's gossip key ring. Returns the new ring once a quorum has it.

@@ -10,7 +10,7 @@ struct ReloadPreview: Codable, Sendable {
 
     var edits: [StateEdit]
     var overwrites: Bool
-    /// The settings that need a confirmation, because the file is an earlier version. A member of 0.5.0 does not send it.
+    /// The settings that need a confirmation, because the file is an earlier version. Nil for an overwrite.
     var earlier: [String]?
 }
 

@@ -37,10 +37,6 @@ final class MemberState {
     private var due: Occasion = .start
     /// That of the present reload.
     private var consent: ReloadConsent = .init()
-    /// False while the leader runs 0.5.0, which only takes plain edits.
-    var leaderTakesInputs: Bool = true
-    /// The commands in the last request.
-    private var submitted: [IdentityCommand] = []
     /// What the cell can note of the files, because it agrees with them.
     private var notes: [FileInput] = []
     /// What every request repeats.
@@ -127,11 +123,10 @@ final class MemberState {
         // The first leader's files begin the state.
         let isInitialized: Bool = state.origin(members: memberIDs) == .own
         var inputs: [FileInput] = isInitialized ? notes : []
-        submitted = []
+        var commands: [IdentityCommand] = []
         if due != .idle {
             if isInitialized { inputs = files.inputs(intents, for: state, disowns: consent.disowns) }
-            let waiting: [IdentityCommand] = waitingCommands().filter { leaderTakesInputs || !$0.needsUpgrade }
-            submitted = Array(waiting.filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
+            commands = Array(waitingCommands().filter { !state.hasRun($0) }.prefix(CommandQueue.batch))
             submission.edits = files.edits.filter { $0.key == EntryKind.ringKey }
         }
         if due == .start {
@@ -142,12 +137,8 @@ final class MemberState {
             for index in submission.edits.indices { submission.edits[index].since = nil }
             submission.dropsUnusedLists = true
         }
-        if leaderTakesInputs {
-            submission.inputs = inputs
-            submission.commands = submitted
-        } else if due != .idle {
-            submission.edits += files.plainEdits(inputs, submitted, for: state)
-        }
+        submission.inputs = inputs
+        submission.commands = commands
         return StateRequest(version: version, submission: submission)
     }
 
@@ -178,15 +169,7 @@ final class MemberState {
 
     /// Takes the leader's response to a request of this member.
     func receive(_ response: StateResponse, to request: StateRequest) throws {
-        // A leader of 0.5.0 has ignored the inputs, so they are due again.
-        let isIgnored: Bool = leaderTakesInputs && response.takesInputs != true
-        if request.version != nil, !isIgnored { due = .idle }
-        if !leaderTakesInputs {
-            try files.queue.remove(
-                submitted.filter { $0.changes.allSatisfy { response.verdict.invalid[$0.key] == nil } }
-            )
-        }
-        leaderTakesInputs = response.takesInputs == true
+        if request.version != nil { due = .idle }
         let (submission, verdict) = (request.submission, response.verdict)
         let settled =
             submission.edits.filter { verdict.invalid[$0.key] == nil }

@@ -34,8 +34,8 @@ struct StateResponse: Codable, Sendable {
     var needsRestart: [String]
     /// Whether every reachable standby has applied this version.
     var isPropagated: Bool
-    /// A leader of 0.5.0 sends none.
-    var takesInputs: Bool? = true
+    /// A member of 0.6.0 submits its files and commands only to a leader that sends this.
+    var takesInputs: Bool = true
 }
 
 /// Why a member cannot exchange state with the leader.
@@ -47,9 +47,4 @@ enum StateFailure: Error, CustomStringConvertible {
         case .unavailable(let reason): reason
         }
     }
-}
-
-extension IdentityCommand {
-    /// Whether it deactivates a key of the configuration, which a member of 0.5.0 would still accept.
-    var needsUpgrade: Bool { changes.contains { $0.after != nil && $0.key.hasPrefix(CellState.inactivePrefix) } }
 }

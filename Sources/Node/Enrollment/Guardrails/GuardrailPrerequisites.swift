@@ -7,7 +7,7 @@ import Trust
 /// Keeps an account from moving to a cell that would not enforce its guardrails.
 ///
 /// Guardrails do not move. A move carries the names and digests of those that bind the account, and the receiving cell refuses
-/// the account unless it has stored the same ones. Release 0.3.0 refuses the name of this service.
+/// the account unless it has stored the same ones.
 package final class GuardrailPrerequisites: DurableService {
     package let name: String = "guardrails"
     private let keeper: GuardrailKeeper

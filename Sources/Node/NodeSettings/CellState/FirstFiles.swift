@@ -1,14 +1,14 @@
 import Foundation
 import Replication
 
-/// What a node's files had when it started, or when a member of 0.5.0 last submitted them. It counts until the cell knows the files.
+/// What a node's files had when it started, or what `cell/baseline.json` has recorded. It counts until the cell knows the files.
 struct FirstFiles: Sendable {
     private struct Record: Decodable {
         let entries: [String: String]
     }
 
     var configuration: [String: String]
-    /// Whether a member of 0.5.0 has left its record of the files.
+    /// Whether the data directory has that record, as that of a member may up to format 6.
     let isUpgraded: Bool
     let ring: String?
     let identities: [String: String]

@@ -13,11 +13,9 @@ package struct SingleNodeIdentities: Sendable {
     package private(set) var earlyFailure: String?
     private(set) var files: StateFiles
     private var stored: CellState
-    /// The row in which 0.5.0 kept a copy of the identity file.
+    /// The row ``CellState/formerCopyRow``.
     private var copy: ConfigurationEntry?
     private var resolved: CellAccounts?
-    /// Whether a command has made changes that the store lacks.
-    private var isCommanded: Bool = false
 
     /// Reads the store before the node opens it, because the node is built from these accounts.
     package init(_ loaded: LoadedConfiguration, at time: Timestamp) throws {
@@ -85,7 +83,6 @@ package struct SingleNodeIdentities: Sendable {
         if !former.hasAdoptedFiles { state.set(SettingChange.identitiesKey, to: nil) }
         for command in try files.queue.commands() where !state.hasRun(command) {
             refused.merge(state.run(command, at: time, ports)) { $1 }
-            isCommanded = true
         }
         try files.secrets.keep(in: &state)
         state.noteIdentities(since: former)
@@ -122,19 +119,17 @@ package struct SingleNodeIdentities: Sendable {
         // A command may have made the sealing key after the start.
         files.readKeys()
         let draft: TenantDraft<Value> = try files.draft(on: state, by: author, at: time, body)
-        isCommanded = isCommanded || draft.state.revision != state.revision
         state = draft.state
         try files.secrets.keep(in: &state)
         resolved = try CellAccounts(state, secrets: files.secrets, after: resolved)
         return draft.outcome
     }
 
-    /// What the store lacks. 0.5.0 would go by the identity file, and so undo what commands have done.
+    /// What the store lacks.
     package func unsaved() throws -> [ConfigurationChange] {
         precondition(earlyFailure == nil, "the rows are changed only when they are known")
         guard state.revision != stored.revision else { return [] }
-        var rows: [ConfigurationChange] = try stored.rowChanges(to: state)
-        if isCommanded { rows[0].minimumFormat = StoreMark.formatWithKeeping }
+        let rows: [ConfigurationChange] = try stored.rowChanges(to: state)
         return rows + (copy == nil ? [] : [ConfigurationChange(key: CellState.formerCopyRow, value: nil)])
     }
 
@@ -142,7 +137,6 @@ package struct SingleNodeIdentities: Sendable {
     package mutating func noteSaved() {
         stored = state
         copy = nil
-        isCommanded = false
     }
 
     /// Removes the waiting commands that the store has.

@@ -71,18 +71,6 @@ extension StateFiles {
         entries(of: source, for: state).map { state.isEarlier($0, as: source) } ?? false
     }
 
-    /// The edits that have the effect of inputs and commands, for a leader of 0.5.0.
-    package func plainEdits(_ inputs: [FileInput], _ commands: [IdentityCommand], for state: CellState) -> [StateEdit] {
-        var next: CellState = state
-        _ = next.take(inputs, by: "", at: .zero, ports)
-        for command in commands { _ = next.run(command, at: .zero, ports) }
-        let overwrites: Bool = inputs.contains { $0.intent == .overwrite }
-        return state.entries.keysDiffering(from: next.entries).filter { key in
-            EntryKind.isConfigured(key) || EntryKind.identity.contains(key) || key.hasPrefix(CellState.revokedPrefix)
-                || key.hasPrefix(CellState.inactivePrefix)
-        }.map { StateEdit(key: $0, value: next.entries[$0], since: overwrites ? nil : state.revision) }
-    }
-
     /// An identity file that is missing or unreadable says nothing.
     private func entries(of source: FileSource, for state: CellState) -> [String: String]? {
         guard source == .identities else { return source.entries(in: entries) }
@@ -97,7 +85,7 @@ extension StateFiles {
             return .init(state.hasSeen(file, as: source) ? file : state.declared(by: source))
         }
         guard !identities.isMissing else { return .init([:]) }
-        // Commands of 0.5.0 may have edited the file since its last reload.
+        // Up to format 6, commands edited the file, perhaps after the member's last reload.
         if first.isUpgraded, identities.cellVersion != nil, identities.cellVersion == first.identityVersion {
             return .init(first.identities, isAdopted: true)
         }
@@ -112,7 +100,7 @@ extension StateFiles {
         return .init(standsAlone ? declared : file.filter { state.entries[$0.key] ?? declared[$0.key] != nil })
     }
 
-    /// Takes over the identities that a single node of 0.5.0 or earlier kept in its file. A new store counts as such a node's.
+    /// Takes over the identities that a single node has in its file up to format 6. A new store counts as such a node's.
     ///
     /// - Parameters:
     ///   - state: the state of the store.

@@ -54,7 +54,7 @@ package struct StateMerge {
         agreeOnTraits()
         shareOffsite()
         let author: String = "the file of \(context.submitter)"
-        apply(state.admitted(merged(submission)), by: author)
+        apply(state.admitted(submission.edits), by: author)
         verdict.invalid.merge(state.take(submission.inputs ?? [], by: author, at: context.time, ports)) { $1 }
         for command in submission.commands ?? [] {
             verdict.invalid.merge(state.run(command, at: context.time, ports)) { $1 }
@@ -78,20 +78,6 @@ package struct StateMerge {
         accept(submission.offers)
         state.noteIdentities(since: former)
         verdict.applied = StateChanges.lines(from: former, to: state)
-    }
-
-    /// The edits of a submission. One that sets a quota, say, keeps what the cell has meanwhile changed in the same account.
-    private func merged(_ submission: StateSubmission) -> [StateEdit] {
-        guard let bases = submission.bases else { return submission.edits }
-        return submission.edits.map { edit in
-            guard EntryKind.identity.contains(edit.key), EntryPath(edit.key).kind == "account", let value = edit.value,
-                let present = state.entries[edit.key], present != bases[edit.key]
-            else { return edit }
-            var trial: CellState = state
-            guard trial.apply([edit]).isEmpty else { return edit }
-            let merged: String = ports.changing(edit.key, present, from: bases[edit.key], to: value)
-            return StateEdit(key: edit.key, value: merged, isAddition: edit.isAddition)
-        }
     }
 
     private mutating func adopt() {

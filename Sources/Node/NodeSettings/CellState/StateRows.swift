@@ -17,7 +17,7 @@ extension CellState {
     static let entryPrefix: String = "cell-state/entry/"
     private static let historyRow: String = "cell-state/history"
 
-    /// A single node of 0.5.0 or earlier kept a copy of its identity file here, for its offsite backup.
+    /// Up to format 6, a single node's store may have a copy of the identity file here, for its offsite backup.
     package static let formerCopyRow: String = "identity/file"
 
     /// Reads the rows of a data directory. It takes no lock, and finds none without a store.
@@ -76,10 +76,6 @@ extension CellState {
         let declared = Set(EntryKind.declared.entries(in: next.entries).keys.map { EntryPath($0).account })
         put(Self.declaredRow, declared.sorted().joined(separator: " "))
         put(Self.historyRow, try CanonicalJSON.encode(next.history))
-        // 0.5.0 would accept such a key.
-        if keys.contains(where: { $0.hasPrefix(Self.inactivePrefix) && entries[$0] == nil }) {
-            changes[0].minimumFormat = StoreMark.formatWithKeeping
-        }
         // Access can be revoked on a full disk.
         let revokes: Bool = keys.contains { $0.hasPrefix(Self.revokedPrefix) && next.entries[$0] != nil }
         let grows: Bool = keys.contains { key in

@@ -6,10 +6,8 @@ package struct StateSubmission: Codable, Sendable {
     package var inputs: [FileInput]?
     /// The commands that were given while the member was stopped.
     package var commands: [IdentityCommand]?
-    /// Edits of the key ring. With a member or a leader of 0.5.0, they also stand for the inputs and the commands.
+    /// Edits of the key ring.
     package var edits: [StateEdit] = []
-    /// The accounts of the identity file before these edits.
-    package var bases: [String: String]?
     /// Edits of the configuration file that the member found at its start. They apply when a majority proposes them.
     package var proposals: [StateEdit] = []
     /// Sealed secrets and revocation lists that the cell may lack.
@@ -21,8 +19,6 @@ package struct StateSubmission: Codable, Sendable {
     package var dropsUnusedLists: Bool = false
     /// The digest of the declared accounts in the member's file; nil while it has unsubmitted edits of them.
     package var declarations: String?
-    /// A leader of version 0.5.0 stops sharing the section `offsite` unless all members send this.
-    private var sharesOffsite: Bool? = true
     /// Whether the operator has agreed to the harm that the edits do.
     package var isConfirmed: Bool?
 

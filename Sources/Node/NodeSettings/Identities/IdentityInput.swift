@@ -5,7 +5,7 @@ struct IdentityInput: Sendable {
     /// Nil if the file is missing, or cannot be used as a whole.
     private(set) var entries: [String: String]?
     private(set) var isMissing: Bool = true
-    /// Set in a file that a member of 0.5.0 or earlier has written.
+    /// Set in a file that a member has written, as members did up to format 6.
     private(set) var cellVersion: String?
     /// Of the file as it was last read without errors, so that a takeover need not parse it.
     private var digest: [UInt8]?

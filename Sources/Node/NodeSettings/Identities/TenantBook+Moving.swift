@@ -2,7 +2,7 @@ import EventModel
 
 /// Accounts that move to and from other cells.
 extension TenantBook {
-    /// An account with readable secrets, and with the digests of its deleted ones, which version 0.5.0 skips.
+    /// An account with readable secrets, and with the digests of its deleted ones.
     private struct MovingAccount: Codable {
         private enum CodingKeys: String, CodingKey { case deletedSecrets }
 

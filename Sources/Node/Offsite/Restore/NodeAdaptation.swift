@@ -40,7 +40,7 @@ package final class NodeAdaptation {
         value.map { seen.updateValue($0, forKey: key) != $0 } ?? false
     }
 
-    /// For the store of a single node of 0.5.0 or earlier, which would start with the keys of its identity file.
+    /// For a single node's store of format 6 or earlier, which would start with the keys of its identity file.
     package func updateIdentityFile(from store: StandbyStore) throws {
         guard let file = node.identities?.file, let copy = try row(CellState.formerCopyRow, in: store),
             seen[CellState.formerCopyRow] != copy

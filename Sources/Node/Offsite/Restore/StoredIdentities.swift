@@ -7,7 +7,7 @@ import StorePorts
 
 /// The latest identities in a store.
 ///
-/// A single node of 0.5.0 or earlier kept them in its identity file, and left the rows of a former cell as they were. So the store
+/// Up to format 6, a single node kept them in its identity file, and left the rows of a former cell as they were. So the store
 /// decides which count, and not the configuration that restores it, which may be from the other time.
 package struct StoredIdentities {
     /// Whether such a node has used the store last. The next start adopts its identity file.

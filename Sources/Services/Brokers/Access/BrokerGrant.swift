@@ -5,7 +5,7 @@ import MQTT
 /// The operator's permission for some accounts to reach one broker, whatever its address.
 package struct BrokerGrant: Equatable, Sendable {
     package var url: BrokerURL
-    /// No organizations, which version 0.3.0 cannot read in this setting.
+    /// No organizations.
     package var accounts: [Grantee]
     /// A PEM file with the CAs of the broker, for resources that bring none.
     package var authorities: String?

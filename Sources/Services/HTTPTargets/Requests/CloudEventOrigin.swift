@@ -21,8 +21,8 @@ package struct CloudEventOrigin: Equatable, Sendable {
 
     package var shape: Shape = .absent
     package var contentType: String?
-    /// Whether the data came as a body that reads as JSON, although its content type is another. Only events that 0.5.0 or an
-    /// earlier release has stored are such.
+    /// Whether the data came as a body that reads as JSON, although its content type is another. Only events that were stored in
+    /// format 6 or earlier are such.
     private var isText: Bool = false
     /// Such a body, if the detail does not have it byte for byte.
     private var body: String?

@@ -1,7 +1,6 @@
 import Authorization
 import EventModel
 import ServiceKit
-import StorePorts
 
 /// A user, group or role. Its row is keyed by its id, so renaming it changes no other row.
 package struct IAMIdentity: Sendable {
@@ -81,9 +80,6 @@ extension IAMIdentity: IAMRecord, TaggedRecord {
     package static let kind: ResourceKey.Kind = .init("iam-identity")
     package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "IAM users, groups and roles"
-
-    /// 0.5.0 would let a tenant say who is in a team, and a person choose the name in the audit log.
-    package var minimumLogFormat: UInt8 { isTeam ? StoreMark.formatWithKeeping : 0 }
 
     package init?(_ object: JSONObject) {
         guard let kind = object["kind"]?.string.flatMap(Kind.init(rawValue:)), let id = object["id"]?.string,

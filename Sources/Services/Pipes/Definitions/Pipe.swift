@@ -24,8 +24,7 @@ package struct Pipe: TaggedRecord {
     package var boundKey: String?
     package var logConfiguration: JSONValue?
     package var state: PipeState = .stopped
-    /// For a pipe that was created stopped: `creating` until its source has been checked, and then nil or `createFailed`. Release
-    /// 0.5.0 skips it, and so shows the pipe as stopped.
+    /// For a pipe that was created stopped: `creating` until its source has been checked, and then nil or `createFailed`.
     package var stoppedCreation: PipeState?
     /// Why the state is a failed one.
     package var stateReason: String?

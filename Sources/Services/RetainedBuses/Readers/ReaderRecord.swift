@@ -10,7 +10,6 @@ package struct ReaderRecord: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("bus-reader")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "subscribers of retained buses"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
 
     let link: FeedLink
     var attachment: FeedAttachment
@@ -131,7 +130,6 @@ package struct Revocation: ResourceRecord {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("bus-revocation")
     package static let restoration: Restoration = .staysLatestUnlessPurged
     package static let pluralName: String = "revocations of subscribers"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
     /// An owner whose memory its subscribers have filled can still revoke them.
     package static let replacesResource: Bool = true
 

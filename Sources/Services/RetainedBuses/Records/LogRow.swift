@@ -18,7 +18,6 @@ struct LogRow: ResourceRecord, Equatable {
     static let kind: ResourceKey.Kind = ResourceKey.Kind("retained-log")
     static let restoration: Restoration = .goesBack
     static let pluralName: String = "logs of retained buses"
-    static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
 
     let bus: RetainedBusARN
     /// The archive that has the events.

@@ -2,14 +2,12 @@ import EventModel
 import RetainedModel
 import SansIO
 import ServiceKit
-import StorePorts
 
 /// A retained bus as it is stored, under its name.
 package struct RetainedBusRecord: TaggedRecord, Equatable {
     package static let kind: ResourceKey.Kind = ResourceKey.Kind("retained-bus")
     package static let restoration: Restoration = .goesBack
     package static let pluralName: String = "retained buses"
-    package static let minimumLogFormat: UInt8 = StoreMark.formatWithKeeping
     package static let maximumTags: Int = 200
     package static let maximumPerRegion: Int = 100
     /// How long a bus without ``retentionDays`` keeps the events that no subscriber needs.

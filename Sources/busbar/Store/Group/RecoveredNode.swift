@@ -69,7 +69,7 @@ struct RecoveredNode: GroupNode {
     private func change(_ account: AccountID, isHosted: Bool, _ body: (inout TenantBook) throws -> Void) throws {
         let client: AdminClient = try client
         guard client.isListening else { return try TenantFiles(configurationName).edit(body) }
-        try IdentityPlace.submit(at: configurationName, to: client) { try $0.edit(body) }
+        try IdentityPlace.submit(at: configurationName, to: client, body)
         guard try client.call(\.account, account).isHosted == isHosted else {
             throw RecoveryFailure("\(cell) has not taken the change of account \(account). Run the command again")
         }

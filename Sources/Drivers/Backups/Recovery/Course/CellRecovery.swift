@@ -73,7 +73,7 @@ final class CellRecovery {
             return try BackupSurvey(of: backup, until: options.goal)
         }
         guard let survey: BackupSurvey = stored.survey else {
-            throw RecoveryFailure("a release before 0.5.0 has begun this recovery: finish it with that release")
+            throw RecoveryFailure("an earlier release has begun this recovery: finish it with that release")
         }
         return survey
     }

@@ -81,8 +81,7 @@ struct LaterTags: RestoreAmendment {
         let old: [Tag] = table.tags(in: former)
         let new: [Tag] = table.tags(in: row)
         guard old.count != new.count || !old.allSatisfy(new.contains) else { return false }
-        let isPaused: Bool = isRule && new.contains { $0.key == RulePause.tag }
-        try rows.write(JSONValue.object(row).bytes, at: key, format: isPaused ? StoreMark.formatWithKeeping : 0)
+        try rows.write(JSONValue.object(row).bytes, at: key)
         return true
     }
 }

@@ -84,8 +84,7 @@ struct LaterTargets: RestoreAmendment {
         let key: String = CatalogDelta.revisionPrefix + (target["key"]?.text ?? "")
         guard var revision = try rows.object(key, at: .restored) else { return }
         revision["target"] = .object(target)
-        // The later definition may have an expression.
-        try rows.write(JSONValue.object(revision).bytes, at: key, format: StoreMark.formatWithKeeping)
+        try rows.write(JSONValue.object(revision).bytes, at: key)
     }
 }
 
