@@ -43,6 +43,15 @@ let optimized: SwiftSetting = .unsafeFlags(
     .when(configuration: .debug)
 )
 
+/// These modules need no speed of their own, so release builds do not optimize them, unless `BUSBAR_OPTIMIZED=1` (decision 32).
+/// Nothing in them may run on a node's shard, or loop over the bytes of a large input.
+let coldModules: Set<String> =
+    Context.environment["BUSBAR_OPTIMIZED"] == "1"
+    ? [] : ["Monitoring", "Simulation", "StackExport", "StackResources", "Stacks", "TrustSimulation", "busbar"]
+let unoptimized: SwiftSetting = .unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release))
+
+func settings(of name: String) -> [SwiftSetting] { coldModules.contains(name) ? strict + [unoptimized] : strict }
+
 /// Where `deploy/setup` installs RocksDB if the system has another version. Without this folder, the system's is used.
 let rocksDB: String = Context.packageDirectory + "/.build-tools/rocksdb"
 
@@ -57,7 +66,7 @@ func library(_ layer: Layer, _ name: String, _ dependencies: [Target.Dependency]
         dependencies: dependencies,
         path: "Sources/\(layer.rawValue)/\(name)",
         swiftSettings: optimizedModules.contains(name) || optimizedLayers.contains(layer)
-            ? strict + [optimized] : strict,
+            ? settings(of: name) + [optimized] : settings(of: name),
         linkerSettings: name == "Consensus" ? [raft] : nil
     )
 }
@@ -67,7 +76,7 @@ func system(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
 }
 
 func program(_ dependencies: [Target.Dependency]) -> Target {
-    .executableTarget(name: "busbar", dependencies: dependencies, swiftSettings: strict)
+    .executableTarget(name: "busbar", dependencies: dependencies, swiftSettings: settings(of: "busbar"))
 }
 
 /// Code that several test targets share. As a test target, it stays out of release builds.

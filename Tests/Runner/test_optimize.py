@@ -24,9 +24,9 @@ class OptimizeTests(unittest.TestCase):
         machine = subprocess.check_output(["uname", "-m"], text=True).strip()
         self.write(f"lib/clang/1/lib/linux/libclang_rt.profile-{machine}.a", "")
         swiftc, manifest, objects = str(self.folder / "bin/swiftc"), "commands:\n", []
-        for module in [*MODULES, "Cold"]:
+        for module in ["Commands", *MODULES, "Cold"]:
             outputs = [str(self.write(f"{module}.build/{name}.o", "")) for name in "ab"]
-            arguments = [swiftc, "-module-name", module, "-c", "-output-file-map", "map", "-O"]
+            arguments = [swiftc, "-module-name", module, "-c", "-output-file-map", "map", "-O", *(["-Onone"] if module == "Commands" else [])]
             manifest += f'  "C.{module}-x86_64-linux-release.module":\n    outputs: {json.dumps(outputs)}\n    args: {json.dumps(arguments)}\n\n'
             objects += outputs
         listing = self.write("objects", "\n".join(f"'{name}'" for name in objects))
@@ -52,10 +52,17 @@ class OptimizeTests(unittest.TestCase):
         manifest = (ROOT / "Package.swift").read_text()
         self.assertEqual([module for module in MODULES if f'"{module}"' not in manifest], [])
 
+    def test_none_of_them_is_left_unoptimized(self):
+        listed = re.search(r"^let coldModules.*?: \[(\".*?)\]", (ROOT / "Package.swift").read_text(), re.DOTALL | re.MULTILINE)[1]
+        cold = set(re.findall(r'"(\w+)"', listed))
+        self.assertIn("busbar", cold)
+        self.assertEqual(cold & set(MODULES), set())
+
     def test_optimized_objects_replace_those_of_their_modules(self):
         self.assertIn("swiftc -module-name SansIO -O -emit-module-path", self.optimize())
         linked = re.findall(r"(\w+(?:\.build/\w|\.optimized))\.o", (self.folder / "out/optimized.objects").read_text())
-        self.assertEqual(linked, [f"{module}.optimized" for module in MODULES] + ["Cold.build/a", "Cold.build/b"])
+        others = ["Cold.build/a", "Cold.build/b", "Commands.build/a", "Commands.build/b"]
+        self.assertEqual(linked, [f"{module}.optimized" for module in MODULES] + others, "unoptimized objects come last")
 
     def test_a_failed_step_leaves_no_program(self):
         self.optimize()

@@ -61,6 +61,10 @@ class Build:
     def objects(self, module: str) -> list[str]:
         return [name for name in self.command(module, "module").outputs if name.endswith(".o")]
 
+    def unoptimized_objects(self) -> set[str]:
+        modules: list[str] = re.findall(r'^  "C\.(\w+)-[\w.-]+-release\.module":', self.manifest, re.MULTILINE)
+        return {name for module in modules if "-Onone" in self.command(module, "module").arguments for name in self.objects(module)}
+
 
 def without_outputs(arguments: list[str]) -> list[str]:
     kept: list[str] = []
@@ -134,6 +138,9 @@ class Optimizer:
         objects: list[str] = shlex.split(Path(listing[1:]).read_text())
         for module in MODULES:
             objects = replacing(objects, self.build.objects(module), str(self.folder / f"{module}.{kind}.o"))
+        # Many objects have a copy of the same helper function, and the linker keeps the first.
+        unoptimized: set[str] = self.build.unoptimized_objects()
+        objects.sort(key=lambda name: name in unoptimized)
         own: Path = self.folder / f"{kind}.objects"
         own.write_text("\n".join(map(shlex.quote, objects)))
         make(program, [own], *arguments, f"@{own}", *options)

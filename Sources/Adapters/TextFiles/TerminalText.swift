@@ -20,7 +20,9 @@ package enum TerminalText {
 
     /// JSON with any formatting as one safe line with the same value. Tabs and line breaks occur only between tokens.
     package static func json(_ bytes: some Sequence<UInt8>) -> String {
-        escaped(String(decoding: bytes.map { $0 == 0x09 || $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }, as: UTF8.self))
+        // A loop over an array is fast also for a caller that is not optimized.
+        let line: [UInt8] = Array(bytes)
+        return escaped(String(decoding: line.map { $0 == 0x09 || $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }, as: UTF8.self))
     }
 
     /// The lines of a text whose line breaks are intended.

@@ -6,6 +6,7 @@ import Foundation
 import InputFiles
 import NodeSupport
 import SansIO
+import TextFiles
 
 struct ArchiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -126,7 +127,7 @@ struct ArchiveCommand: AsyncParsableCommand {
 
         private func send(_ values: [JSONSequence.Value], _ client: AdminClient) throws -> Int {
             let head = try ImportHead.with { ($0.archive, $0.firstLine) = (archive, values.first?.line ?? 1) }
-            let lines: [UInt8] = Array(values.map(\.bytes).joined(separator: [0x0A]))
+            let lines: [UInt8] = JSONLines.joined(values.map(\.bytes))
             do {
                 return try client.call(\.importEvents, EventLines(head: head, events: lines[...])).events
             } catch {

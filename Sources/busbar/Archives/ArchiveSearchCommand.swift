@@ -5,6 +5,7 @@ import InspectionAPI
 import NodeSupport
 import SansIO
 import StorePorts
+import TextFiles
 
 struct ArchiveSearchCommand: SharedCommand {
     static let scope: CommandScope = .account
@@ -73,7 +74,7 @@ struct ArchiveSearchCommand: SharedCommand {
                 if total.cursor != nil { StandardStreams.say(Self.summary(total, found)) }
                 throw error
             }
-            try StandardStreams.export(page.events.flatMap { $0 + [0x0A] }[...])
+            try StandardStreams.export(JSONLines.joined(page.events + [[]])[...])
             found += page.events.count
             total.searched += page.searched
             total.undecided += page.undecided
@@ -115,8 +116,7 @@ struct ArchiveSearchCommand: SharedCommand {
     private static func page(_ answer: JSONObject) -> Page {
         let events = (answer["events"]?.array ?? []).compactMap(\.string)
         return Page(
-            // Outside of strings, which have none, the end of a line is only white space.
-            events: events.map { $0.utf8.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 } },
+            events: events.map(JSONLines.line),
             searched: answer["searched"]?.integer ?? 0,
             undecided: answer["undecided"]?.integer ?? 0,
             isDamaged: answer["isDamaged"]?.bool ?? false,
@@ -132,7 +132,7 @@ struct ArchiveSearchCommand: SharedCommand {
         let exported = try node.client().call(\.exportEvents, request)
         var page = Page(isDamaged: !exported.head.damage.isEmpty, cursor: exported.head.cursor)
         page.reached = page.cursor.flatMap { ArchiveCursor($0) }.map { Timestamp(milliseconds: $0.minute * 60_000) }
-        for line in exported.events.split(separator: 0x0A) {
+        for line in JSONLines.split(exported.events) {
             guard page.events.count < limit else {
                 // The rest of the page was not searched.
                 let time = (try? JSONValue(parsing: Array(line)))?.object?["time"]?.string

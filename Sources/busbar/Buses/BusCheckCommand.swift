@@ -62,7 +62,7 @@ struct BusCheckCommand: ParsableCommand {
         do { bytes = try InputFile.bytes(at: file, limit: .document) } catch {
             throw AdvisedFailure("\(file) cannot be read: \(error.description)")
         }
-        let lines: [ArraySlice<UInt8>] = bytes.split(separator: UInt8(ascii: "\n")).filter { $0.contains { $0 > 0x20 } }
+        let lines: [ArraySlice<UInt8>] = JSONLines.split(bytes[...]).filter { $0.contains { $0 > 0x20 } }
         do { return elements(of: try JSONValue(parsing: bytes)) } catch let whole {
             do { return try lines.flatMap { elements(of: try JSONValue(parsing: Array($0))) } } catch {
                 throw AdvisedFailure("\(file) is not JSON, nor JSON on each line: \(whole)")

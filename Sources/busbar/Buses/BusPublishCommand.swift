@@ -4,6 +4,7 @@ import Foundation
 import RetainedModel
 import SansIO
 import StackCalls
+import TextFiles
 
 struct BusPublishCommand: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -98,9 +99,8 @@ struct BusPublishCommand: ParsableCommand {
             }
         }
         guard data == ["-"] else { return data.map { Array($0.utf8) } }
-        return Array(try FileHandle.standardInput.readToEnd() ?? Data()).split(separator: UInt8(ascii: "\n")).map(
-            Array.init
-        )
+        let input: [UInt8] = Array(try FileHandle.standardInput.readToEnd() ?? Data())
+        return JSONLines.split(input[...]).map(Array.init)
     }
 
     private func entry(_ payload: [UInt8]) throws -> JSONValue {

@@ -68,9 +68,9 @@ enum CatalogText {
             return ["\(head). Who may list the subscribers of the bus sees their names."]
         }
         let named: [JSONObject] = result.objects("subscribers")
-        let lines: [String] = named.flatMap { subscriber in
-            ["  " + (subscriber["subscriber"]?.string ?? "")]
-                + subscriber.objects("fields").map { "    " + text(ofBreak: $0) }
+        let lines: [String] = named.flatMap { (subscriber: JSONObject) -> [String] in
+            let fields: [String] = subscriber.objects("fields").map { "    \(text(ofBreak: $0))" }
+            return ["  \(subscriber["subscriber"]?.string ?? "")"] + fields
         }
         let rest: [String] = broken > named.count ? ["  and \(broken - named.count) more"] : []
         return ["\(head):"] + lines.map(TerminalText.escaped) + rest

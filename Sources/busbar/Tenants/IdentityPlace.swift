@@ -87,7 +87,9 @@ enum IdentityPlace {
     }
 
     /// Queues a change in the files of a running node, and has the node take it.
-    static func submit(at configuration: String, to client: AdminClient, _ edit: (inout TenantBook) throws -> Void) throws {
+    static func submit(at configuration: String, to client: AdminClient, _ edit: (inout TenantBook) throws -> Void)
+        throws
+    {
         let files: TenantFiles = try TenantFiles(configuration)
         try files.edit(edit)
         let lines: [String] = try client.callUntilDecided(\.reload, .with { _ in }).lines

@@ -31,7 +31,7 @@ enum StandardStreams {
     /// Writes JSON Lines: escaped for a terminal, and otherwise byte for byte, so that each event keeps its size.
     static func export(_ lines: ArraySlice<UInt8>) throws {
         guard isatty(STDOUT_FILENO) == 1 else { return try FileHandle.standardOutput.write(contentsOf: Data(lines)) }
-        for line in lines.split(separator: 0x0A) { print(TerminalText.json(line)) }
+        for line in JSONLines.split(lines) { print(TerminalText.json(line)) }
     }
 
     /// Hands over what was printed; false when nobody reads it any more.

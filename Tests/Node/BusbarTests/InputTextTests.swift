@@ -1,6 +1,7 @@
 import Foundation
 import InputFiles
 import Testing
+import TextFiles
 
 @testable import busbar
 
@@ -18,6 +19,12 @@ import Testing
 
     @Test(arguments: forms) func theEncodingsAndLineEndsOfWindowsAreRead(bytes: [UInt8]) throws {
         #expect(try InputText.decode(bytes) == "name: ü😀\nb: 1\nc: 2\n")
+    }
+
+    @Test func eachJSONTextTakesOneLine() {
+        let bytes = JSONLines.joined(["{\r\n}", "[1,\n2]", ""].map(JSONLines.line))
+        #expect(bytes == Array("{  }\n[1, 2]\n".utf8))
+        #expect(JSONLines.split(bytes[...]).map { String(decoding: $0, as: UTF8.self) } == ["{  }", "[1, 2]"])
     }
 
     @Test(arguments: forms) func aStreamInPiecesOfAnySizeGivesTheSameText(bytes: [UInt8]) throws {

@@ -4,6 +4,7 @@ import Foundation
 import NodeSupport
 import SansIO
 import Testing
+import TextFiles
 
 @testable import busbar
 
@@ -69,7 +70,7 @@ import Testing
         let values = try sequence.add(Array("{\"a\":1\n2}\nwords\n{\"a\n{".utf8)) + sequence.finish()
         #expect(values.map { String(decoding: $0.bytes, as: UTF8.self) } == [#"{"a":1 2}"#, "words", #"{"a"#, "{"])
         #expect(try sequence.add(Array("[{},".utf8)).count == 1)
-        #expect(throws: AdminClient.Failure.self) { try sequence.finish() }
+        #expect(throws: JSONSequence.Failure.self) { try sequence.finish() }
     }
 
     @Test func timesAreInUTC() throws {

@@ -3,18 +3,22 @@ import EventModel
 /// Cuts a text that comes in pieces into JSON values of one line each. An array at the top stands for its elements.
 ///
 /// It only finds where values end. Whoever reads them finds what is no JSON.
-struct JSONSequence {
-    struct Value: Equatable {
-        /// The line where it begins, from 1 on.
-        var line: Int
-        /// Its place among the values, from 1 on.
-        var number: Int
-        /// Whether it begins in the line where the one before it ends.
-        var sharesLine: Bool
-        var bytes: [UInt8] = []
+package struct JSONSequence {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
     }
 
-    private(set) var line: Int = 1
+    package struct Value: Equatable {
+        /// The line where it begins, from 1 on.
+        package var line: Int
+        /// Its place among the values, from 1 on.
+        package var number: Int
+        /// Whether it begins in the line where the one before it ends.
+        package var sharesLine: Bool
+        package var bytes: [UInt8] = []
+    }
+
+    package private(set) var line: Int = 1
     private var count: Int = 0
     private var lineOfLastValue: Int = 0
     /// Where the array at the top begins, until it ends.
@@ -27,10 +31,12 @@ struct JSONSequence {
     /// Whether only white space has followed a line end within a value.
     private var isIndenting: Bool = false
 
+    package init() {}
+
     /// The values that end in this piece.
     ///
     /// - Throws: an error that names a value longer than any event.
-    mutating func add(_ bytes: [UInt8]) throws -> [Value] {
+    package mutating func add(_ bytes: [UInt8]) throws -> [Value] {
         var values: [Value] = []
         for byte: UInt8 in bytes {
             if open == nil { begin(with: byte) }
@@ -39,7 +45,7 @@ struct JSONSequence {
             previous = byte
         }
         if let open, open.bytes.count > 2 * Quotas.maximumEventBytes {
-            throw AdminClient.Failure(
+            throw Failure(
                 description: "The value that begins in line \(open.line) is longer than any event."
             )
         }
@@ -49,10 +55,10 @@ struct JSONSequence {
     /// The value that the end of the text cuts off, if there is one.
     ///
     /// - Throws: an error if an array is cut off between its elements.
-    mutating func finish() throws -> [Value] {
+    package mutating func finish() throws -> [Value] {
         if let value: Value = end() { return [value] }
         guard let lineOfArray else { return [] }
-        throw AdminClient.Failure(description: "The array that begins in line \(lineOfArray) does not end.")
+        throw Failure(description: "The array that begins in line \(lineOfArray) does not end.")
     }
 
     private mutating func begin(with byte: UInt8) {

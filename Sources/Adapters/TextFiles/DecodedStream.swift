@@ -2,13 +2,15 @@ import Foundation
 import InputFiles
 
 /// Makes UTF-8 of a text that comes in pieces.
-struct DecodedStream {
+package struct DecodedStream {
     /// What is not decoded yet. In UTF-16, it always begins with the byte-order mark.
     private var undecoded: [UInt8] = []
     private var isPlain: Bool = false
 
+    package init() {}
+
     /// No data means that the text has ended.
-    mutating func decode(_ data: Data) throws(InputFailure) -> [UInt8] {
+    package mutating func decode(_ data: Data) throws(InputFailure) -> [UInt8] {
         guard !isPlain else { return Array(data) }
         undecoded += data
         guard undecoded.count > 2 || data.isEmpty else { return [] }
