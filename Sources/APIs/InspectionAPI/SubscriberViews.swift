@@ -98,6 +98,7 @@ struct SubscriberViews {
         output["queue"] = status.queue.map(json)
         output["health"] = health.map { .object($0.json(for: viewer)) }
         guard status.wait != .revoked else { return output }
+        output["retentionDays"] = status.feed?.retentionDays.map { .integer($0) }
         output["lastMatch"] = status.feed?.lastMatch.map { .integer($0.milliseconds) }
         output["brokenFields"] = status.feed?.brokenFields.json
         if status.isLagCurrent {

@@ -11,6 +11,12 @@ extension SeriesDeclaration {
         .init("busbar_retained_buses", .gauge, "Retained buses."),
         .init("busbar_retained_bytes", .gauge, unit: .bytes, "Stored size of the logs of retained buses."),
         .init("busbar_subscribers", .gauge, labels: ["state"], "Subscribers of retained buses."),
+        .init("busbar_subscribers_unattended", .gauge, "Subscribers whose queues have no consumer."),
+        .init(
+            "busbar_subscribers_holding",
+            .gauge,
+            "Stalled subscribers for which logs keep events that would expire."
+        ),
         .init(
             "busbar_subscriber_waiting_bytes",
             .gauge,

@@ -80,6 +80,8 @@ package struct FeedStatus: Equatable, Sendable {
     package var oldestTime: Timestamp?
     /// When the retention deletes that event; nil if the log is held for the subscriber, or at the head.
     package var expiry: Timestamp?
+    /// The retention that the owner has set; nil for the default, and if its cell does not tell.
+    package var retentionDays: Int?
     /// The tenant's key of the bus; nil for none.
     package var key: FeedKey?
     /// When the bus took the latest event that the filter has matched.

@@ -47,6 +47,7 @@ extension HealthMonitor {
         context.clock.inPieces(health.entries[...], for: owner) { [self] entry in
             let owed: [NoticeKind] = owedNotices(of: entry)
             if entry.condition.outage == nil, !owed.contains(.recovered) { entry.record.notices.isFailing = false }
+            if entry.condition.heldFrom == nil { entry.record.notices.isHolding = false }
             guard let kind = owed.first(where: { entry.record.notices.allows($0, now: now) }) else { return }
             notices.append(Notice(kind: kind, entry: entry))
         } then: { [self] in
@@ -72,6 +73,10 @@ extension HealthMonitor {
         var detail: JSONObject = Self.detail(of: notice.kind, about: entry.name, condition)
         if notice.kind == .lagging {
             detail["expires"] = standing(of: entry)?.expiry.map { .string(CivilTime($0).iso8601) }
+        }
+        if condition.outage?.lacksConsumer == true, let queue = standing(of: entry)?.queue {
+            detail["messages"] = .integer(queue.messages)
+            detail["oldest"] = queue.oldest.map { .string(CivilTime(now + (.zero - $0)).iso8601) }
         }
         var event: AnnouncedEvent = AnnouncedEvent(
             source: NoticeSource.name,
@@ -105,6 +110,8 @@ extension HealthMonitor {
         if !condition.brokenFields.isEmpty {
             detail["brokenFields"] = .array(condition.brokenFields.map { .object($0.described) })
         }
+        detail["oldest"] = condition.heldFrom.map(text)
+        detail["command"] = condition.command(toRevoke: name.rule).map(JSONValue.string)
         detail["waiting"] = .integer(condition.waiting)
         detail["letters"] = .integer(condition.letterCount)
         let queues: [String] = condition.letters.map { $0.queue } + [condition.uncountedQueue].compactMap { $0 }

@@ -8,7 +8,8 @@ import StorePorts
 
 extension HealthMonitor: DeliveryObserver {
     package func noteSuccess(of revision: TargetRevision) {
-        guard let entry = self[TargetName(revision)] else { return }
+        // A queue takes messages also without consumers.
+        guard let entry = self[TargetName(revision)], entry.condition.outage?.lacksConsumer != true else { return }
         // A corrected target works, while its former definition goes on failing with the events that wait for it.
         if let failed = entry.failedRevision, failed != revision.target.key, backlog(of: failed) > 0 { return }
         if let held = entry.hold?.revision, held != revision.target.key, backlog(of: held) > 0 { return }
@@ -140,6 +141,7 @@ extension HealthMonitor: DeliveryObserver {
         // The review of the record asks for the rest.
         guard let entry = entry(name, target: revision.target.arn),
             lost > 0 || entry.condition.brokenFields != brokenFields(of: entry)
+                || entry.condition.unattendedQueue == nil && standing(of: entry)?.queue?.isUnattended == true
         else { return }
         entry.condition.discard(lost, at: now)
         review(name.account, within: HealthPace.soon)
@@ -149,11 +151,12 @@ extension HealthMonitor: DeliveryObserver {
         contracts.note(event, on: bus, at: time)
     }
 
-    /// The owner's own subscribers have their records already.
     package func noteContract(of subscriber: SubscriberARN, on bus: RetainedBusARN) {
+        noteHold(of: subscriber, on: bus)
         let (arn, owner): (String, AccountID) = (subscriber.description, bus.account)
         let name: TargetName = TargetName(kind: .reader, rule: arn, id: "", account: owner, region: bus.region)
         let fields: [BrokenField] = context.subscribers.brokenFields(arn, owner)
+        // The owner's own subscribers have their records already.
         guard subscriber.account != owner, fields != self[name]?.condition.brokenFields ?? [] else { return }
         entry(name, target: bus.description)?.condition.brokenFields = fields
         review(owner, within: HealthPace.soon)
@@ -164,7 +167,7 @@ extension HealthMonitor: DeliveryObserver {
     }
 
     package func lastFailure(of revision: TargetRevision) -> DeliveryFailure? {
-        self[TargetName(revision)]?.condition.outage?.failure
+        self[TargetName(revision)]?.condition.outage.flatMap { $0.lacksConsumer ? nil : $0.failure }
     }
 
     func backlog(of revision: UInt64) -> UInt64 { router.targets.delivery.backlog(of: revision).count }

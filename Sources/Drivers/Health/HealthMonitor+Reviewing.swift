@@ -79,12 +79,17 @@ extension HealthMonitor {
         if let obstacle = pollers[entry.name.rule]?.obstacle, isInUse(entry) {
             entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
         }
+        entry.condition.unattendedQueue = unattendedQueue(of: entry)
         if let standing = standing(of: entry), standing.isRunning { follow(standing, with: entry) }
     }
 
     private func follow(_ standing: SubscriberStanding, with entry: HealthEntry) {
         if let obstacle = standing.obstacle {
             entry.fail(obstacle, count: 0, concernsEvents: true, at: now)
+        } else if let queue = entry.condition.unattendedQueue {
+            // A failed delivery comes first.
+            guard !entry.isFailing || entry.condition.outage?.hasFailedBatch == false else { return }
+            entry.fail(.noConsumer(of: queue), count: 0, concernsEvents: true, at: now)
         } else if entry.condition.outage?.hasFailedBatch == false {
             _ = entry.succeed()
         }

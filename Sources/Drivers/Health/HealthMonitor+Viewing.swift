@@ -32,12 +32,22 @@ extension HealthMonitor {
         status.reportedAt = entry.record.reportedAt
         if name.kind != .subscription {
             status.condition = condition(of: entry, isCurrent: true)
-            if hasCaughtUp(entry) { status.condition.outage = nil }
+            if hasCaughtUp(entry) || hasConsumerAgain(entry) { status.condition.outage = nil }
             status.revisions = waitingRevisions(of: entry)
             status.former = formerDefinitions(among: status.revisions, of: name)
         }
         status.pendingNotices = owedNotices(of: entry)
         return status.condition.isFine ? nil : status
+    }
+
+    private func hasConsumerAgain(_ entry: HealthEntry) -> Bool {
+        entry.condition.outage?.lacksConsumer == true && unattendedQueue(of: entry) == nil
+    }
+
+    /// The subscribers whose queues have no consumer, and those that hold a log of this cell, as of the last reviews.
+    package var subscriberProblems: (unattended: Int, holding: Int) {
+        let entries = accounts.values.lazy.flatMap(\.entries)
+        return (entries.count { $0.condition.unattendedQueue != nil }, entries.count { $0.condition.heldFrom != nil })
     }
 
     /// The status of a rule's target as its subscriber may see it.
@@ -62,6 +72,7 @@ extension HealthMonitor {
         condition.waiting = waitingRevisions(of: entry).reduce(0) { $0 + backlog(of: $1) }
         if let queue = poller?.queue, queue.account == entry.name.account { condition.waiting = size(of: queue) }
         condition.waiting += standing(of: entry)?.lag ?? 0
+        if entry.name.isHold { condition.follow(context.subscribers.logHold?(entry.name.rule, entry.name.account)) }
         condition.brokenFields = brokenFields(of: entry)
         condition.outage = outage(of: entry)
         for var tally in condition.letters {
@@ -78,7 +89,7 @@ extension HealthMonitor {
         switch entry.name.kind {
         case .rule: contracts.lasting(entry.condition.brokenFields, of: entry.name)
         case .subscriber: standing(of: entry).map { $0.brokenFields ?? entry.condition.brokenFields } ?? []
-        case .reader: context.subscribers.brokenFields(entry.name.rule, entry.name.account)
+        case .reader where !entry.name.isHold: context.subscribers.brokenFields(entry.name.rule, entry.name.account)
         default: entry.condition.brokenFields
         }
     }

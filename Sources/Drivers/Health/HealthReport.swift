@@ -40,6 +40,8 @@ extension TargetCondition {
         var shown: TargetCondition = self
         shown.sample = nil
         shown.schedule = nil
+        shown.unattendedQueue = nil
+        shown.heldFrom = nil
         shown.outage?.message = QuotingText(plain: outage?.message.withoutQuotes ?? "")
         shown.letters = []
         if let oldest = letters.map({ $0.oldest }).min() {

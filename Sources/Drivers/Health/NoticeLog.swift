@@ -11,13 +11,14 @@ package enum NoticeKind: String, CaseIterable, Sendable {
     case filling = "Storage Filling"
     case expiring = "Letters Expiring"
     case lagging = "Events Expiring"
+    case holding = "Log Held"
     case recovered = "Target Recovered"
 
     /// The least time between two such notices about one target. Each recovery follows a notice of a failure.
     var interval: Duration {
         switch self {
         case .failing, .broken: .seconds(300)
-        case .discarded, .kept: .seconds(3_600)
+        case .discarded, .kept, .holding: .seconds(3_600)
         case .filling, .expiring, .lagging: .seconds(86_400)
         case .recovered: .zero
         }
@@ -29,6 +30,8 @@ package enum NoticeKind: String, CaseIterable, Sendable {
 struct NoticeLog: Equatable, Sendable {
     /// Whether the last word was that the target fails.
     var isFailing: Bool = false
+    /// Whether the present hold of a log has been announced.
+    var isHolding: Bool = false
     /// The ``TargetCondition/keptAt`` and ``TargetCondition/discardedAt`` of the last such notices.
     private var keptAt: Timestamp?
     private var discardedAt: Timestamp?
@@ -50,6 +53,7 @@ struct NoticeLog: Equatable, Sendable {
                 guard !isFailing, let outage = condition.outage else { return false }
                 return outage.isLasting && outage.concernsEvents && !outage.isOver && !outage.isPaused
             case .broken: return condition.brokenFields.contains { $0.since > brokenAt ?? .zero }
+            case .holding: return !isHolding && condition.heldFrom != nil
             case .recovered: return isFailing && condition.outage == nil && condition.hasRecovered
             case .discarded: return condition.discarded > 0 && condition.discardedAt != discardedAt
             case .kept:
@@ -87,6 +91,7 @@ struct NoticeLog: Equatable, Sendable {
         switch kind {
         case .failing: isFailing = true
         case .recovered: isFailing = false
+        case .holding: isHolding = true
         case .discarded: discardedAt = condition.discardedAt
         case .broken: brokenAt = condition.brokenFields.map(\.since).max()
         case .kept: keptAt = condition.keptAt
@@ -98,6 +103,7 @@ struct NoticeLog: Equatable, Sendable {
 extension NoticeLog {
     init(_ object: JSONObject) {
         isFailing = object["isFailing"]?.bool == true
+        isHolding = object["isHolding"]?.bool == true
         keptAt = object["keptAt"]?.time
         discardedAt = object["discardedAt"]?.time
         brokenAt = object["brokenAt"]?.time
@@ -107,6 +113,7 @@ extension NoticeLog {
     var object: JSONObject {
         var object: JSONObject = [:]
         if isFailing { object["isFailing"] = .bool(true) }
+        if isHolding { object["isHolding"] = .bool(true) }
         object["keptAt"] = keptAt.map(JSONValue.time)
         object["discardedAt"] = discardedAt.map(JSONValue.time)
         object["brokenAt"] = brokenAt.map(JSONValue.time)

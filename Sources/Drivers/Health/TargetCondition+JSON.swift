@@ -85,6 +85,8 @@ extension TargetCondition {
         sample = object["sample"]?.object.flatMap { EventHeading(stored: $0) }
         schedule = object["schedule"]?.string
         brokenFields = [BrokenField](stored: object["brokenFields"])
+        unattendedQueue = object["unattendedQueue"]?.string
+        heldFrom = object["heldFrom"]?.time
     }
 
     var object: JSONObject {
@@ -100,6 +102,8 @@ extension TargetCondition {
         object["sample"] = sample?.json
         object["schedule"] = schedule.map(JSONValue.string)
         object["brokenFields"] = brokenFields.stored
+        object["unattendedQueue"] = unattendedQueue.map(JSONValue.string)
+        object["heldFrom"] = heldFrom.map(JSONValue.time)
         return object
     }
 }

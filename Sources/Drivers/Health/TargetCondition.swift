@@ -77,10 +77,14 @@ package struct TargetCondition: Equatable, Sendable {
     var schedule: String?
     /// The fields that a subscription reads, and that events have lost.
     package var brokenFields: [BrokenField] = []
+    /// The ARN of a subscriber's queue, from when it was found unattended until a consumer is back.
+    var unattendedQueue: String?
+    /// When the bus took the oldest event that it keeps for a stalled subscriber.
+    package var heldFrom: Timestamp?
 
     package var letterCount: UInt64 { letters.reduce(0) { $0 &+ $1.count } }
 
-    var isFine: Bool { outage == nil && letters.isEmpty && discarded == 0 && brokenFields.isEmpty }
+    var isFine: Bool { outage == nil && letters.isEmpty && discarded == 0 && brokenFields.isEmpty && heldFrom == nil }
 
     /// The condition without what changes with each event. A change of this is written at once.
     var state: TargetCondition {
@@ -97,6 +101,7 @@ package struct TargetCondition: Equatable, Sendable {
         state.sample = nil
         state.schedule = nil
         state.outage?.role = nil
+        state.heldFrom = heldFrom.map { _ in .zero }
         return state
     }
 

@@ -17,7 +17,7 @@ package struct TargetName: Equatable, Sendable {
         case subscription
         /// A subscriber of a retained bus.
         case subscriber
-        /// Another account's subscriber, in the records of the owner of its bus.
+        /// A subscriber, in the records of the owner of its bus.
         case reader
     }
 

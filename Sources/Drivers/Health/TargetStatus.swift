@@ -15,6 +15,8 @@ package struct TargetStatus: Equatable, Sendable {
         case recovering
         /// It works, but has letters, or has lost events lately.
         case letters
+        /// A subscriber has stalled, and its bus keeps events for it that would expire.
+        case holding
         /// Its owner has paused the destination, and the events wait for that to end.
         case paused
     }
@@ -41,6 +43,7 @@ package struct TargetStatus: Equatable, Sendable {
         if condition.outage?.isPaused == true { return condition.brokenFields.isEmpty ? .paused : .broken }
         if condition.outage?.isOver == false { return .failing }
         if !condition.brokenFields.isEmpty { return .broken }
+        if condition.heldFrom != nil { return .holding }
         return condition.outage == nil ? .letters : .recovering
     }
 
@@ -68,7 +71,8 @@ package struct TargetStatus: Equatable, Sendable {
         }
         object["brokenFields"] = condition.brokenFields.json
         object["waiting"] = .integer(condition.waiting)
-        object["oldest"] = oldest.map(JSONValue.time)
+        object["oldest"] = (condition.heldFrom ?? oldest).map(JSONValue.time)
+        object["command"] = condition.command(toRevoke: name.rule).map(JSONValue.string)
         object["former"] = .array(
             former.map { .object(["target": .string($0.target), "waiting": .integer($0.waiting)]) }
         )

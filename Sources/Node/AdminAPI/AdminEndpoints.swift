@@ -236,6 +236,7 @@ package final class AdminEndpoints: HTTPRequestHandler {
         page.add(node.archives.archives)
         page.add(node.replays)
         page.add(node.retainedBuses, node.subscribers, of: router.catalog.state.accounts)
+        page.add(subscribersIn: node.health)
         page.add(node.partners)
         page.single("busbar_metrics_left_out_total", router.metrics.leftOut)
         var counters = HTTPServerCounters()

@@ -6,7 +6,7 @@ struct HealthText {
     let health: JSONObject
     let now: Timestamp
 
-    /// `failing`, `broken`, `recovering`, `letters` or `paused`.
+    /// `failing`, `broken`, `recovering`, `letters`, `holding` or `paused`.
     var state: String { health["state"]?.string ?? "" }
 
     var letterCount: Int { objects("letters").reduce(0) { $0 + ($1["count"]?.integer ?? 0) } }
@@ -36,6 +36,7 @@ struct HealthText {
             return "\(ShortText.count(tally["count"]?.integer ?? 0, "letter")) in \(name)"
         }
         if let discarded = health["discarded"]?.integer, discarded > 0 { facts.append("\(discarded) discarded") }
+        if let command = health["command"]?.string { facts.append("to end the subscriber for ever: \(command)") }
         return facts
     }
 

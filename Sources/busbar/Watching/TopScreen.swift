@@ -80,7 +80,7 @@ struct TopScreen {
             let owner = target["account"]?.string
             let isFailing = target["isFailing"]?.bool == true
             let health: HealthText? = target["health"]?.object.map { HealthText(health: $0, now: now) }
-            let isWorking: Bool = health?.state == "letters" || health?.state == "broken"
+            let isWorking: Bool = ["letters", "broken", "holding"].contains(health?.state ?? "")
             let facts: String = isWorking ? health?.facts.joined(separator: ", ") ?? "" : ""
             return [
                 isFailing ? "FAILS" : isWorking ? health?.state ?? "" : health?.state == "paused" ? "paused" : "waits",

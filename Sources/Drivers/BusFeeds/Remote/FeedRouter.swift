@@ -35,20 +35,32 @@ package final class FeedRouter: BusFeed {
     }
 
     package func perform(_ request: FeedRequest, on link: FeedLink, completion: @escaping FeedCompletion<FeedStatus>) {
+        perform(request, on: link, by: .withRetention, completion: completion)
+    }
+
+    private func perform(
+        _ request: FeedRequest,
+        on link: FeedLink,
+        by method: RequestCall.Method,
+        completion: @escaping FeedCompletion<FeedStatus>
+    ) {
         let owner: AccountID = link.bus.account
         guard let forwarder = forwarder(to: owner) else {
             return local.feed.perform(request, on: link, completion: completion)
         }
         let body: [UInt8] = RequestCall(link: link, request: request).encoded
         let call: CallFrame = CallFrame(
-            method: RequestCall.method,
+            method: method.rawValue,
             account: owner,
             source: link.subscriber.account,
             body: body
         )
-        forwarder.call(call, timeout: .seconds(10), isIdempotent: true) { result in
+        forwarder.call(call, timeout: .seconds(10), isIdempotent: true) { [weak self] result in
             switch result {
-            case .success(let body): completion(RequestCall.decode(response: body) ?? .failure(.unreadable(owner)))
+            case .success(let body):
+                completion(RequestCall.decode(response: body, to: method) ?? .failure(.unreadable(owner)))
+            case .failure(let failure) where failure.code == .unsupported && method != .plain:
+                self?.perform(request, on: link, by: .plain, completion: completion)
             case .failure(let failure):
                 // For an existing subscriber, an account without a route is only out of reach.
                 let isNew: Bool = if case .attach(_, .point) = request { true } else { false }

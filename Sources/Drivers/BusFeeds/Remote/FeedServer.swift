@@ -30,7 +30,9 @@ final class FeedServer {
 
     init(_ router: EventRouter, reads: LocalReads) {
         (context, self.reads) = (router.context, reads)
-        router.calls.register(RequestCall.method) { [weak self] in self?.perform($0, respond: $1) }
+        for method in RequestCall.Method.allCases {
+            router.calls.register(method.rawValue) { [weak self] in self?.perform($0, as: method, respond: $1) }
+        }
         router.calls.register(SessionCall.ask) { [weak self] in self?.ask($0, respond: $1) }
         router.calls.register(SessionCall.collect) { [weak self] in self?.collect($0, respond: $1) }
     }
@@ -43,12 +45,13 @@ final class FeedServer {
         }
     }
 
-    private func perform(_ call: IncomingCall, respond: @escaping (CallResponse) -> Void) {
+    private func perform(_ call: IncomingCall, as method: RequestCall.Method, respond: @escaping (CallResponse) -> Void)
+    {
         guard let decoded = RequestCall.decode(call.body), decoded.link.bus.account == call.account,
             decoded.link.subscriber.account == call.source
         else { return respond(.rejected("The request of the subscriber is malformed, or names another account.")) }
         if let refusal = refusal(ofHosted: decoded.link) {
-            return respond(.success(RequestCall.encode(response: .failure(refusal))))
+            return respond(.success(RequestCall.encode(response: .failure(refusal), to: method)))
         }
         var request: FeedRequest = decoded.request
         if case .attach(var attachment, let start) = request, case .proven(let place) = call.organization {
@@ -61,7 +64,9 @@ final class FeedServer {
             )
             request = .attach(attachment, start)
         }
-        reads.feed.perform(request, on: decoded.link) { respond(.success(RequestCall.encode(response: $0))) }
+        reads.feed.perform(request, on: decoded.link) {
+            respond(.success(RequestCall.encode(response: $0, to: method)))
+        }
     }
 
     private func ask(_ call: IncomingCall, respond: @escaping (CallResponse) -> Void) {

@@ -6,7 +6,12 @@ import SansIO
 
 /// A ``FeedRequest`` on its way to another cell, in the name of the subscriber's account.
 struct RequestCall: Equatable {
-    static let method: String = "feed.request"
+    /// The requests of both are the same. Responses have no room for further fields, so each form has its own name.
+    enum Method: String, CaseIterable {
+        case withRetention = "feed.request2"
+        /// The only one that cells of 0.6.0 know.
+        case plain = "feed.request"
+    }
 
     let link: FeedLink
     /// The author of an attachment has no organization here. It counts only as the calling cell's certificate proves it.
@@ -52,7 +57,7 @@ struct RequestCall: Equatable {
         }
     }
 
-    static func encode(response: Result<FeedStatus, FeedRefusal>) -> [UInt8] {
+    static func encode(response: Result<FeedStatus, FeedRefusal>, to method: Method) -> [UInt8] {
         FeedEncoder.encode { output in
             output.write(result: response) { output, status in
                 output.write(position: status.position)
@@ -66,11 +71,12 @@ struct RequestCall: Equatable {
                 output.write(optional: status.lastMatch) { $0.write(time: $1) }
                 output.write(optional: status.brokenFields.stored) { $0.write(bytes: $1.bytes) }
                 output.write(list: status.verdicts) { $0.write(verdict: $1) }
+                if method == .withRetention { output.write(optional: status.retentionDays) { $0.write(number: $1) } }
             }
         }
     }
 
-    static func decode(response: [UInt8]) -> Result<FeedStatus, FeedRefusal>? {
+    static func decode(response: [UInt8], to method: Method) -> Result<FeedStatus, FeedRefusal>? {
         FeedDecoder.decode(response) { input in
             try input.result { input in
                 var status: FeedStatus = FeedStatus(
@@ -85,6 +91,7 @@ struct RequestCall: Equatable {
                     stored: try input.optional { try JSONValue(parsing: try $0.bytes()) }
                 )
                 status.verdicts = Array(try input.list { try $0.verdict() }.prefix(FeedVerdict.maximumCount))
+                if method == .withRetention { status.retentionDays = try input.optional { try $0.count() } }
                 return status
             }
         }

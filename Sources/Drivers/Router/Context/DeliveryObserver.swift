@@ -20,11 +20,11 @@ package protocol DeliveryObserver: AnyObject {
     func noteRenaming(ofLettersIn queue: QueueKey)
     /// A letter in a subscriber's own dead-letter queue has reached its bus.
     func noteRedrive(ofSubscription rule: String, target id: String, to bus: BusAddress)
-    /// A subscriber has an obstacle, lags close to the retention, or has lost so many events.
+    /// A subscriber has an obstacle or no consumer, lags close to the retention, or has lost so many events.
     func noteTrouble(ofSubscriber revision: TargetRevision, lost: UInt64)
     /// A classic bus with subscriptions has an event, at a steady time.
     func sample(_ event: ArrivingEvent, on bus: BusAddress, at time: Timestamp)
-    /// The fields that are broken for a subscriber of a bus of this cell may have changed.
+    /// The fields that are broken for a subscriber of a bus of this cell, or its hold of the log, may have changed.
     func noteContract(of subscriber: SubscriberARN, on bus: RetainedBusARN)
     /// Nil unless the target fails, or has not caught up since.
     func lastFailure(of revision: TargetRevision) -> DeliveryFailure?

@@ -23,6 +23,23 @@ package final class SubscriberTargets {
     package var brokenFields: (_ subscriber: String, _ owner: AccountID) -> [BrokenField] = { _, _ in [] }
     /// False only if an active account of this cell certainly has no such subscriber on a bus.
     package var mayExist: (SubscriberARN, RetainedBusARN) -> Bool = { _, _ in true }
+    /// What the log of an owner's bus keeps for a subscriber with an ARN beyond the default retention; nil if certainly nothing.
+    package var logHold: ((_ subscriber: String, _ owner: AccountID) -> LogHold?)?
+}
+
+/// The events that a log keeps for one subscriber, as the owner of the bus knows them.
+package struct LogHold {
+    package let events: UInt64
+    /// When the bus took the first one, by the wall clock; nil until that is known.
+    package let oldest: Timestamp?
+    /// Whether that is known, and the position has not moved for long.
+    package let isStalled: Bool
+
+    package init(events: UInt64, oldest: Timestamp?, isStalled: Bool) {
+        self.events = events
+        self.oldest = oldest
+        self.isStalled = isStalled
+    }
 }
 
 /// Why the position of a subscriber does not advance.

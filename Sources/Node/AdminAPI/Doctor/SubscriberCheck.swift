@@ -7,16 +7,45 @@ import RuleCatalog
 import SansIO
 import StorePorts
 
-/// Finds the subscribers whose backlog can make a bus refuse events, and those whose contract is broken.
+/// Finds the subscribers whose backlog can make a bus refuse events, that lack a consumer, hold a log or have a broken contract.
 package enum SubscriberCheck {
     private static let maximumFindings: Int = 20
 
-    /// The owner of a bus and its subscriber can both have a record.
     package static func findings(_ health: HealthMonitor) -> [Finding] {
+        let statuses: [TargetStatus] = health.troubledAccounts.flatMap(health.names(of:)).compactMap(health.status(of:))
+        let unattended: [Finding] = statuses.compactMap(absentConsumer)
+        let holding: [Finding] = statuses.compactMap(hold)
+        return brokenContracts(statuses) + unattended.prefix(maximumFindings) + holding.prefix(maximumFindings)
+    }
+
+    private static func absentConsumer(_ status: TargetStatus) -> Finding? {
+        guard let outage = status.condition.outage, outage.lacksConsumer, status.name.kind == .subscriber else {
+            return nil
+        }
+        let problem: String = "messages wait in its queue, and no consumer asks for them"
+        let remedy: String =
+            "Account \(status.name.account) starts the consumers, or pauses or deletes the subscription."
+        return Finding(.warning, "subscribers", status.name.rule, problem, remedy: remedy)
+    }
+
+    private static func hold(_ status: TargetStatus) -> Finding? {
+        let condition: TargetCondition = status.condition
+        guard let oldest = condition.heldFrom else { return nil }
+        let command: String = condition.command(toRevoke: status.name.rule) ?? "busbar subscription revoke SUBSCRIBER"
+        let problem: String =
+            "it has stalled, so its bus keeps \(condition.waiting) events from \(CivilTime(oldest).iso8601) on, "
+            + "and refuses events once the storage of account \(status.name.account) is full"
+        let remedy: String =
+            "Let it catch up, or set a retention. To end it for ever, the owner of the bus runs: \(command)"
+        return Finding(.warning, "subscribers", status.name.rule, problem, remedy: remedy)
+    }
+
+    /// The owner of a bus and its subscriber can both have a record.
+    private static func brokenContracts(_ statuses: [TargetStatus]) -> [Finding] {
         var counts: [TextKey: Int] = [:]
-        for name in health.troubledAccounts.flatMap(health.names(of:)) {
-            guard let fields = health.status(of: name)?.condition.brokenFields, !fields.isEmpty else { continue }
-            counts[TextKey(name.rule)] = max(counts[TextKey(name.rule)] ?? 0, fields.count)
+        for status in statuses where !status.condition.brokenFields.isEmpty {
+            let arn = TextKey(status.name.rule)
+            counts[arn] = max(counts[arn] ?? 0, status.condition.brokenFields.count)
         }
         return counts.sorted { $0.key < $1.key }.prefix(maximumFindings).map { arn, count in
             let fields: String = count == 1 ? "a field" : "\(count) fields"

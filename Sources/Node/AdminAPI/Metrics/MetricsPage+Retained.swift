@@ -1,4 +1,5 @@
 import EventModel
+import Health
 import RetainedBuses
 import Router
 import ServiceKit
@@ -20,5 +21,11 @@ extension MetricsPage {
         sample("busbar_subscribers", [("state", "stopped")], records.count - running - revoked)
         sample("busbar_subscribers", [("state", "revoked")], revoked)
         single("busbar_subscriber_waiting_bytes", subscribers.waitingBytes)
+    }
+
+    mutating func add(subscribersIn health: HealthMonitor) {
+        let problems: (unattended: Int, holding: Int) = health.subscriberProblems
+        single("busbar_subscribers_unattended", problems.unattended)
+        single("busbar_subscribers_holding", problems.holding)
     }
 }

@@ -19,6 +19,7 @@ package final class BusReaders: OwnerFeed {
     private let requests: FeedRequests
     private let scanner: FeedScanner
     private let silent: SilentReaders
+    private let stalled: StalledReaders
     private let contracts: ContractWatch
     /// The buses whose review has not begun.
     private var unreviewed: Set<RetainedBusARN> = []
@@ -32,9 +33,13 @@ package final class BusReaders: OwnerFeed {
         requests = FeedRequests(roster, access: access, past: past)
         scanner = FeedScanner(roster, access: access, past: past)
         silent = SilentReaders(router, roster: roster)
+        stalled = StalledReaders(roster, access: access)
         contracts = ContractWatch(roster, access: access)
         router.context.subscribers.brokenFields = { [weak self] arn, owner in
             SubscriberARN(arn).flatMap { self?.reader($0, owner: owner) }?.brokenFields ?? []
+        }
+        router.context.subscribers.logHold = { [weak self] arn, owner in
+            SubscriberARN(arn).flatMap { self?.find($0, owner: owner) }.flatMap { self?.stalled.hold(of: $0) }
         }
         router.durableServices.add(roster.revocations, roster.table)
         roster.onChange = { [weak self] in self?.noteChange(of: $0) }
@@ -122,8 +127,11 @@ package final class BusReaders: OwnerFeed {
 
     /// A subscriber on one of the buses of an account.
     package func reader(_ subscriber: SubscriberARN, owner: AccountID) -> ReaderView? {
+        find(subscriber, owner: owner).flatMap(view)
+    }
+
+    private func find(_ subscriber: SubscriberARN, owner: AccountID) -> Reader? {
         roster.buses(of: owner).lazy.compactMap { [roster] in roster[FeedLink(bus: $0, subscriber: subscriber)] }.first
-            .flatMap(view)
     }
 
     /// Ends a subscriber of one of an account's buses for ever. It can be repeated, and works on a full disk.
@@ -146,7 +154,11 @@ package final class BusReaders: OwnerFeed {
         )
     }
 
-    private func watch(_ owner: AccountID) { if context.hosts(owner) { silent.watch(owner) } }
+    private func watch(_ owner: AccountID) {
+        guard context.hosts(owner) else { return }
+        silent.watch(owner)
+        stalled.watch(owner)
+    }
 
     private func noteChange(of link: FeedLink) {
         scanner.restart(link)

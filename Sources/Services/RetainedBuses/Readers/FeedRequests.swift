@@ -263,11 +263,12 @@ final class FeedRequests {
         _ completion: @escaping FeedCompletion<FeedStatus>
     ) {
         let oldest: BusPosition = BusPosition(epoch: position.epoch, next: max(position.next, log.first))
-        let expires: Bool = access.buses.record(log.bus)?.retentionDays != nil
+        let days: Int? = access.buses.record(log.bus)?.retentionDays
         func answer(_ time: Timestamp?) {
-            let expiry: Timestamp? = expires ? time.map(log.expiry(ofEventAt:)) : nil
+            let expiry: Timestamp? = days != nil ? time.map(log.expiry(ofEventAt:)) : nil
             var status: FeedStatus = FeedStatus(position: position, head: log.head, oldestTime: time, expiry: expiry)
             status.key = FeedKey(of: log.bus, in: context.keys)
+            status.retentionDays = days
             (status.lastMatch, status.brokenFields) = (reader.progress.lastMatch, reader.brokenFields)
             completion(.success(status))
         }

@@ -30,6 +30,8 @@ final class Reader {
     var lastChunk: (bytes: Int, next: UInt64)?
     /// The time of the event at the position that it has last asked about, so that a paused one causes no reads.
     var oldest: (position: BusPosition, time: Timestamp)?
+    /// The position at which ``StalledReaders`` has last found it behind, and since when, by the steady clock.
+    var rest: (position: BusPosition, since: Timestamp)?
 
     init(_ record: ReaderRecord, isRevoked: Bool) {
         (self.record, progress, self.isRevoked) = (record, record.progress, isRevoked)

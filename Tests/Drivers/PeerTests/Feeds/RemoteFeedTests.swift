@@ -16,16 +16,16 @@ struct RemoteFeedTests {
         private(set) var requests: [FeedRequest] = []
         private var order: [FeedLink] = []
         var isAllowed = true
+        var retentionDays: Int?
 
         init(_ clock: any ClockPort) { self.clock = clock }
 
         func perform(_ request: FeedRequest, on link: FeedLink, completion: @escaping FeedCompletion<FeedStatus>) {
             requests.append(request)
             let head = BusPosition(epoch: 7, next: UInt64(events.count + 1))
-            completion(
-                request == .detach
-                    ? .failure(FeedRefusal(.revoked, "no")) : .success(FeedStatus(position: head, head: head))
-            )
+            var status = FeedStatus(position: head, head: head)
+            status.retentionDays = retentionDays
+            completion(request == .detach ? .failure(FeedRefusal(.revoked, "no")) : .success(status))
         }
 
         func read(_ read: FeedRead, completion: @escaping FeedCompletion<FeedPage>) {
@@ -135,6 +135,19 @@ struct RemoteFeedTests {
             #expect((0..<20).allSatisfy(scene.hasEverything))
         }
         #expect(scene.refusals == [])
+    }
+
+    @Test(arguments: [false, true]) func theRetentionIsToldUnlessTheOwnersCellLacksTheMethod(isOld: Bool) throws {
+        let scene = Scene()
+        scene.lists[0]?.retentionDays = 7
+        if isOld {
+            scene.peers.cell(0).router.calls.register(RequestCall.Method.withRetention.rawValue) { $1(.unsupported) }
+        }
+        var result: Result<FeedStatus, FeedRefusal>?
+        scene.routers[1]?.perform(.attach(Self.attachment, .point(.latest)), on: Self.link(1)) { result = $0 }
+        scene.peers.run(.seconds(5))
+        #expect(try #require(result).get().retentionDays == (isOld ? nil : 7))
+        #expect(scene.lists[0]?.requests.count == 1)
     }
 
     @Test func theLargestEventsArrive() {

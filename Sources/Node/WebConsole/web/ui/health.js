@@ -10,7 +10,7 @@ import { badge, card, link, notice } from "./widgets.js";
 /** @typedef {(record: HealthRecord) => unknown} Scope */
 
 const shownRecords = 5;
-const states = ["failing", "broken", "recovering", "letters", "paused"];
+const states = ["failing", "broken", "recovering", "letters", "holding", "paused"];
 
 /** @type {Record<string, string>} */
 const kinds = { schedule: "Schedules of", source: "MQTT source", reader: "Subscriber" };
@@ -48,6 +48,7 @@ export function verdict(record) {
   if (record.state === "failing") return { tone: "bad", label: "Failing" };
   if (record.state === "paused") return { tone: "plain", label: "Paused" };
   if (record.state === "broken") return { tone: "bad", label: "Contract broken" };
+  if (record.state === "holding") return { tone: "warn", label: "Holds the log" };
   if (record.state !== "letters") return { tone: "warn", label: sentence(record.state) };
   return { tone: "warn", label: letterCount(record) > 0 ? "Has letters" : "Lost events" };
 }
