@@ -34,6 +34,13 @@ package final class WireCaller: AWSCaller {
     package func call(_ service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure)
         -> JSONObject
     {
+        try Self.output(of: operation, service, response(to: service, operation, input))
+    }
+
+    /// The successful response as it has arrived, for a caller that reads a large body without a tree.
+    package func response(to service: StackService, _ operation: String, _ input: JSONObject) throws(CallFailure)
+        -> HTTPResponse
+    {
         let request: HTTPClientRequest = try request(service, operation, input)
         let isRead: Bool = ["Get", "List", "Describe"].contains { operation.hasBytePrefix($0) }
         let deadline: Duration = clock.elapsed + patience
@@ -41,7 +48,7 @@ package final class WireCaller: AWSCaller {
         while true {
             let response: HTTPResponse =
                 isRead && resendsReads ? try insist(on: request, to: service) : try transport.send(request, to: service)
-            if (200..<300).contains(response.status) { return try Self.output(of: operation, service, response) }
+            if (200..<300).contains(response.status) { return response }
             let refusal: ErrorResponse = ErrorResponse(response)
             let mayRepeat: Bool = refusal.isTransient || (isRead && refusal.failure.kind == .uncertain)
             guard mayRepeat, clock.elapsed + pause <= deadline else { throw refusal.failure }

@@ -22,7 +22,15 @@ struct ClientOptions: ParsableArguments {
     func site(region: String? = nil, code: LocalCode = LocalCode(folder: "."), patience: Duration = .seconds(20)) throws
         -> ResourceSite
     {
-        let site: ResourceSite = try tenant.connect(authority: ca, region: region, patience: patience).site(code: code)
+        try site(at: connect(region: region, patience: patience), code: code)
+    }
+
+    func connect(region: String?, patience: Duration = .seconds(20)) throws -> StackConnection {
+        try tenant.connect(authority: ca, region: region, patience: patience)
+    }
+
+    func site(at connection: StackConnection, code: LocalCode = LocalCode(folder: ".")) throws -> ResourceSite {
+        let site: ResourceSite = try connection.site(code: code)
         if !json { Caller.announce(account: site.account, region: site.region) }
         return site
     }

@@ -28,6 +28,7 @@ struct SubscriberParts: SubscriptionResources {
 struct FoundSubscriber {
     let arn: SubscriberARN
     let bus: String
+    let target: String
 }
 
 extension SubscriptionCalls {
@@ -46,7 +47,11 @@ extension SubscriptionCalls {
         try caller.list(.eventsV2, "ListSubscribers", input, items: "Subscribers").compactMap(\.object).compactMap {
             item in
             item["SubscriberArn"]?.string.flatMap { SubscriberARN($0) }.map {
-                FoundSubscriber(arn: $0, bus: item["EventBusArn"]?.string ?? "")
+                FoundSubscriber(
+                    arn: $0,
+                    bus: item["EventBusArn"]?.string ?? "",
+                    target: item["TargetArn"]?.string ?? ""
+                )
             }
         }
     }

@@ -44,13 +44,19 @@ struct SubscriberSetup {
         let former: String? = present?["OnFailureConfiguration"]?.object?["Arn"]?.string
         letters = choices.letters.value(replacing: SubscriptionQueue(arn: former, calls: parts.home))
         let target: String? = present?["InvokeConfiguration"]?.object?["TargetArn"]?.string
-        receiver = try choices.receiver(replacing: target, besides: letters, of: parts, local)
+        let isOrdered: Bool = present.map { $0["Type"] == "FIFO" } ?? source.isOrdered
+        let own = SubscriptionQueue(pullQueueOf: parts, isOrdered: isOrdered)
+        // The command that has made a pull queue also makes it again after its deletion.
+        let isDefault: Bool = try target == nil || target == own.arn && own.isPull() == nil
+        let fallback: SubscriptionReceiver? = isDefault ? .queue(own) : nil
+        receiver = try choices.receiver(replacing: target, with: fallback, besides: letters, of: parts, local)
     }
 
     func run() throws {
         if let present { try checkChange(of: present) }
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
+        if present == nil, let queue { try checkTaking(queue) }
         let arn: JSONValue?
         do { arn = try apply() } catch let failure as CallFailure { throw explained(failure) }
         if present != nil, source.start != nil {
@@ -59,10 +65,54 @@ struct SubscriberSetup {
         if present?["State"] == "STOPPED" {
             home.warn("The subscription stays paused until you run `busbar subscription resume \(parts.name)`.")
         }
-        home.conclude(
-            "The subscription \(parts.name) is set up. To see its state:",
-            "  busbar subscription show \(parts.name)",
-            result: arn.map { ["subscriber": $0] } ?? [:]
+        try conclude(result: arn.map { ["subscriber": $0] } ?? [:])
+    }
+
+    private func conclude(result: JSONObject) throws {
+        var output: JSONObject = result
+        var lines: [String] = ["The subscription \(parts.name) is set up. To see its state:"]
+        if let queue, try queue.isPull() == true {
+            let url: String = try queue.url()
+            output["queueUrl"] = .string(url)
+            lines = [
+                "The subscription \(parts.name) is set up. Any SQS client can consume its pull queue:", "  \(url)",
+                "To print its events and take them from the queue:", "  busbar subscription read \(parts.name)",
+                "To see its state:",
+            ]
+        }
+        lines.append("  busbar subscription show \(parts.name)")
+        if let days = result["subscriber"].flatMap(retentionDays(of:)) {
+            output["retentionDays"] = .integer(days)
+            lines.append(
+                "The bus keeps events for \(ShortText.count(days, "day")). Any that you have not read by then are lost."
+            )
+        }
+        home.conclude(lines: lines, result: output)
+    }
+
+    /// The retention that the owner has set. The subscription exists by now, so a failure is only a warning.
+    private func retentionDays(of arn: JSONValue) -> Int? {
+        do {
+            return try home.read(.inspect, "GetSubscriberStatus", ["subscriber": arn])?["retentionDays"]?.integer
+        } catch {
+            home.warn("Ask the owner how long the bus keeps unread events: \(error.message)")
+            return nil
+        }
+    }
+
+    /// A pull queue has one subscriber, and the default never becomes a queue with copies.
+    private func checkTaking(_ queue: SubscriptionQueue) throws {
+        guard let isPull = try queue.isPull() else { return }
+        if !isPull, queue.wantsPull {
+            throw AdvisedFailure(
+                "Account \(home.account) has a queue \(queue.name) that is not a pull queue.",
+                "Choose another name, or add --queue \(queue.name) to fill it with copies. Nothing was changed."
+            )
+        }
+        guard isPull, let other = try home.ownSubscribers().first(where: { $0.target == queue.arn }) else { return }
+        throw AdvisedFailure(
+            "The pull queue \(queue.name) belongs to the subscription \(other.arn.name), and can have no second one.",
+            "Choose another \(queue.wantsPull ? "name" : "queue"). Nothing was changed."
         )
     }
 
@@ -135,8 +185,12 @@ struct SubscriberSetup {
         if !wanted.isEmpty { input["FilterConfiguration"] = .object(["Filters": .array(wanted)]) }
         input["OnFailureConfiguration"] = letters.map { .object(["Arn": .string($0.arn)]) }
         if let start = source.start, start != .latest {
-            var point: JSONObject = ["PointType": start == .start ? "HORIZON" : "TIMESTAMP"]
-            point["StartingPoint"] = start.seconds
+            let point: JSONObject =
+                switch start {
+                case .start, .latest: ["PointType": "HORIZON"]
+                case .time: ["PointType": "TIMESTAMP", "StartingPoint": start.seconds ?? .null]
+                case .sequence(let number): ["PointType": "SEQUENCE", "StartingSequence": .integer(number)]
+                }
             input = input.adding(["StartingPosition": "POINT_IN_TIME", "PointInTimeConfiguration": .object(point)])
         }
         return try home.change(.eventsV2, "CreateSubscriber", input)["SubscriberArn"]

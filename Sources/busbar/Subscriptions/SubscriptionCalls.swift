@@ -4,6 +4,7 @@ import Foundation
 import NodeSettings
 import SansIO
 import StackCalls
+import StackClient
 import StackResources
 
 /// The options of the commands that change a subscription or the permission for one.
@@ -19,7 +20,11 @@ struct SubscriptionChangeOptions: ParsableArguments {
 
 extension ClientOptions {
     func account(in otherRegion: String? = nil, isDryRun: Bool = false) throws -> SubscriptionCalls {
-        let site: ResourceSite = try site(region: otherRegion)
+        try account(at: connect(region: otherRegion), isDryRun: isDryRun)
+    }
+
+    func account(at connection: StackConnection, isDryRun: Bool = false) throws -> SubscriptionCalls {
+        let site: ResourceSite = try site(at: connection)
         guard let account = AccountID(site.account) else {
             throw AdvisedFailure("The response to GetCallerIdentity names no valid account.")
         }

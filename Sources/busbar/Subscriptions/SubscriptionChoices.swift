@@ -32,16 +32,19 @@ struct SubscriptionChoices {
     let letters: Choice<SubscriptionQueue>
 
     /// `target` is the ARN to which the subscription delivers now, and `letters` the dead-letter queue that it will have.
+    /// `fallback` replaces the target unless the command names a receiver.
     func receiver(
         replacing target: String?,
+        with fallback: SubscriptionReceiver? = nil,
         besides letters: SubscriptionQueue?,
         of parts: some SubscriptionResources,
         _ local: LocalResources
     ) throws -> SubscriptionReceiver {
-        let chosen: SubscriptionReceiver = try receiver ?? Self.receiver(at: target, of: parts, local)
+        let chosen: SubscriptionReceiver = try receiver ?? fallback ?? Self.receiver(at: target, of: parts, local)
         if case .queue(let queue) = chosen, queue.name == letters?.name {
-            throw ValidationError("--queue and --dead-letter-queue must be different queues.")
+            throw ValidationError("The queue \(queue.name) and --dead-letter-queue must be different queues.")
         }
+        if case .set(let queue) = self.letters { try queue.refuseIfPull(for: "dead letters") }
         guard case .webhook(let url, _) = chosen else { return chosen }
         // The ARN ends with connection/NAME/ID.
         let used: String? = local.destination?["ConnectionArn"]?.string?.split(separator: "/").dropLast().last

@@ -23,10 +23,11 @@ extension SubscriptionCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Receive matching events of a bus in a queue, a webhook or a function.",
             discussion: """
-                For a retained bus, this creates the subscriber NAME and the role subscriber-NAME in your account. For a \
-                classic bus, it creates a rule on that bus, and in your account a bus, a rule and a role named \
-                subscription-NAME. Repeat the command to finish, repair or change the subscription: what you do not \
-                name stays.
+                For a retained bus, this creates the subscriber NAME and the role subscriber-NAME in your account. \
+                Without a receiver, a new subscription gets the pull queue NAME, from which SQS clients read the bus \
+                itself. For a classic bus, it creates a rule on that bus, and in your account a bus, a rule and a role \
+                named subscription-NAME. Repeat the command to finish, repair or change the subscription: what you do \
+                not name stays.
                 """
         )
 
@@ -44,13 +45,16 @@ extension SubscriptionCommand {
         )
         var pattern: String?
         @Option(
-            help: ArgumentHelp("Start in the past of a retained bus: \(LogPoint.forms).", valueName: "time"),
-            transform: LogPoint.init
+            help: ArgumentHelp(
+                "Start in the past of a retained bus: \(LogPoint.formsWithSequence).",
+                valueName: "point"
+            ),
+            transform: LogPoint.orSequence
         )
         var from: LogPoint?
         @Flag(help: "Keep the order of each group of events of a retained bus. A FIFO queue always does.")
         var ordered: Bool = false
-        @Option(help: "The name or the ARN of your queue. It is created if it does not exist.")
+        @Option(help: "The name or the ARN of your queue. If it does not exist, a queue that gets copies is created.")
         var queue: String?
         @Option(help: ArgumentHelp("The URL that gets each event in a POST request.", valueName: "url"))
         var webhook: String?
@@ -197,19 +201,22 @@ extension SubscriptionCommand {
 
     struct Rewind: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
-            abstract: "Move a subscription to another time of its retained bus, to process events again.",
+            abstract: "Move a subscription to another point of its retained bus, to process events again.",
             discussion:
-                "The events keep their IDs. A paused subscription stays paused, and other subscribers are not affected."
+                """
+                The events keep their IDs. In a pull queue, they replace the unread messages; any other queue gets them \
+                behind those. A paused subscription stays paused, and other subscribers are not affected.
+                """
         )
 
         @OptionGroup var address: Address
         @Option(
             name: [.customLong("to"), .customLong("from")],
             help: ArgumentHelp(
-                "Where it goes on: \(LogPoint.forms). `latest` skips all unread events.",
-                valueName: "time"
+                "Where it goes on: \(LogPoint.formsWithSequence). `latest` skips all unread events.",
+                valueName: "point"
             ),
-            transform: LogPoint.init
+            transform: LogPoint.orSequence
         )
         var point: LogPoint
         @OptionGroup var options: SubscriptionChangeOptions
@@ -225,16 +232,21 @@ extension SubscriptionCommand {
     struct Delete: ParsableCommand {
         static let configuration: CommandConfiguration = CommandConfiguration(
             abstract: "Undo `create`, also after the owner has withdrawn the permission.",
-            discussion: "Your queues, your function, and whatever `create` has not made stay."
+            discussion: """
+                Your queues, your function, and whatever `create` has not made stay. If a subscription to a retained bus \
+                has unread events, the command asks first.
+                """
         )
 
         @OptionGroup var address: Address
+        @Flag(help: "Do not ask about unread events.")
+        var yes: Bool = false
         @OptionGroup var options: SubscriptionChangeOptions
 
         func run() throws {
             switch try address.find(options) {
             case .classic(let parts): try SubscriptionRemoval(parts: parts).run()
-            case .retained(let subscriber): try subscriber.delete()
+            case .retained(let subscriber): try subscriber.delete(yes: yes)
             }
         }
     }

@@ -16,9 +16,9 @@ struct SubscriptionCommand: ParsableCommand {
             finds it. `busbar dlq peek`, `export`, `redrive` and `purge` take the name of the subscription instead of a queue.
             """,
         subcommands: [
-            Allow.self, Disallow.self, Subscribers.self, Revoke.self, WhenFull.self, Create.self, Pause.self,
-            Resume.self,
-            Rewind.self, Delete.self, List.self, Show.self, Cancel.self,
+            Allow.self, Disallow.self, Subscribers.self, Revoke.self, WhenFull.self, Create.self,
+            SubscriptionReadCommand.self, Pause.self, Resume.self, Rewind.self, Delete.self, List.self, Show.self,
+            Cancel.self,
         ]
     )
 

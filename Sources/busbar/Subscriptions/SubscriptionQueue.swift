@@ -1,26 +1,67 @@
 import EventModel
+import Queues
 import SansIO
 import StackCalls
+import StorePorts
 
 /// A queue of the subscriber, for its events or its dead letters.
 struct SubscriptionQueue {
     let name: String
     let calls: SubscriptionCalls
+    /// Whether ``createIfMissing()`` makes a pull queue.
+    var wantsPull: Bool = false
 
     var arn: String { calls.arn("sqs", name) }
     var isFIFO: Bool { name.hasSuffix(".fifo") }
 
     /// Nil if the queue does not exist.
-    func attributes() throws(CallFailure) -> JSONObject? {
-        let input: JSONObject = ["QueueUrl": .string(name), "AttributeNames": .strings(["All"])]
-        return try calls.read(.sqs, "GetQueueAttributes", input)?["Attributes"]?.object
+    func attributes() throws(CallFailure) -> JSONObject? { try describe(["All"])?["Attributes"]?.object }
+
+    /// The response to GetQueueAttributes; nil if the queue does not exist.
+    func describe(_ names: [String]) throws(CallFailure) -> JSONObject? {
+        try calls.read(.sqs, "GetQueueAttributes", ["QueueUrl": .string(name), "AttributeNames": .strings(names)])
     }
 
-    func createIfMissing() throws(CallFailure) {
+    /// Nil if the queue does not exist.
+    func isPull() throws(CallFailure) -> Bool? { try describe(["QueueArn"]).map { $0["IsPull"] == true } }
+
+    /// Without the permission to ask for it, this is the name, which a node takes in its place.
+    func url() throws(CallFailure) -> String {
+        try calls.readIfAllowed(.sqs, "GetQueueUrl", ["QueueName": .string(name)])?["QueueUrl"]?.string ?? name
+    }
+
+    /// `use` is what a pull queue cannot take.
+    func refuseIfPull(for use: String) throws {
+        guard try isPull() == true else { return }
+        throw AdvisedFailure(
+            "\(name) is a pull queue, which shows the events of one subscriber and takes no \(use).",
+            "Name another queue. Nothing was changed."
+        )
+    }
+
+    func createIfMissing() throws {
         guard try attributes() == nil else { return }
         var input: JSONObject = ["QueueName": .string(name)]
         if isFIFO { input["Attributes"] = .object(["FifoQueue": "true"]) }
+        if wantsPull { return try createPull(input) }
         try calls.change(.sqs, "CreateQueue", input)
+    }
+
+    /// A cell that is being upgraded refuses the queue. If its leader is the older member, that takes the tag for any other.
+    private func createPull(_ input: JSONObject) throws {
+        let tooOld = AdvisedFailure(
+            "Your cell cannot have pull queues until its operator has upgraded all its members.",
+            "Repeat the command then, or add --queue \(name) now for a queue that gets copies. Nothing was changed."
+        )
+        do throws(CallFailure) {
+            try calls.change(.sqs, "CreateQueue", input.adding(["tags": .object([QueueAttributes.pullTag: "true"])]))
+        } catch {
+            guard error.message.contains(StoreError.upgradeRequired) else { throw error }
+            throw tooOld
+        }
+        guard !calls.isDryRun, try isPull() == false else { return }
+        try calls.change(.sqs, "DeleteQueue", ["QueueUrl": .string(name)])
+        throw tooOld
     }
 
     /// What a role needs to send to this queue.
@@ -79,6 +120,12 @@ struct SubscriptionQueue {
 }
 
 extension SubscriptionQueue {
+    /// The pull queue that a subscription gets by default. The name of a queue cannot have a dot.
+    init(pullQueueOf parts: SubscriberParts, isOrdered: Bool) {
+        let name: String = parts.name.replacing(".", with: "_") + (isOrdered ? ".fifo" : "")
+        self.init(name: name, calls: parts.home, wantsPull: true)
+    }
+
     /// Nil unless it is a queue of the account and the region of the calls.
     init?(arn text: String?, calls: SubscriptionCalls) {
         guard let name = text.flatMap({ ARN($0) })?.resource, calls.arn("sqs", name) == text else { return nil }

@@ -19,13 +19,26 @@ struct SubscriptionReport {
     var bus: String { fields["bus"]?.string ?? "" }
     var owner: String { ARN(bus)?.account ?? "" }
     var targets: [JSONObject] { objects("targets") }
-    private var verdict: String { text("verdict") }
+    var verdict: String { text("verdict") }
+    var queue: SubscriberProgress.Queue? { SubscriberProgress(fields).queue }
     var receivers: [String] { fields["receivers"]?.array?.compactMap(\.string) ?? [] }
     private var waiting: Int { fields["waiting"]?.integer ?? 0 }
 
     private var age: String? {
         guard waiting > 0, let lag = fields["lagMilliseconds"]?.integer else { return nil }
-        return ShortText.age(0, now: Timestamp(milliseconds: Int64(lag)))
+        return Self.span(lag)
+    }
+
+    /// What the consumer has not finished, in the bus and in the queue, and the age of the oldest.
+    private var backlog: [String] {
+        guard let queue, queue.isPull || queue.messages > 0 else { return ["\(waiting)", age ?? "-"] }
+        let count: Int = queue.messages + (queue.isPull ? 0 : waiting)
+        let oldest: Int? = [queue.oldestMilliseconds, fields["lagMilliseconds"]?.integer].compactMap { $0 }.max()
+        return ["\(count)", count == 0 ? "-" : oldest.map(Self.span) ?? "-"]
+    }
+
+    private static func span(_ milliseconds: Int) -> String {
+        ShortText.age(0, now: Timestamp(milliseconds: Int64(milliseconds)))
     }
 
     static func table(_ reports: [SubscriptionReport], account: AccountID) -> [String] {
@@ -35,7 +48,8 @@ struct SubscriptionReport {
             let receivers: [String] = report.receivers.map { ShortText.name($0, in: account.description) }
             return [
                 report.text("name"), report.verdict, receivers.isEmpty ? "-" : receivers.joined(separator: ", "),
-                "\(report.waiting)", report.age ?? "-", "\(report.fields["letterCount"]?.integer ?? 0)", bus,
+            ] + report.backlog + [
+                "\(report.fields["letterCount"]?.integer ?? 0)", bus,
                 report.text("kind"), report.owner + (report.names[report.owner]?.string.map { " \($0)" } ?? ""),
             ]
         }
@@ -77,6 +91,7 @@ struct SubscriptionReport {
             let behind: String = age.map { ", \($0) behind" } ?? ""
             facts.append(("lag", waiting == 0 ? "none" : ShortText.count(waiting, "event") + behind))
         }
+        facts += queue.map(Self.facts(ofQueue:)) ?? []
         if let time = fields["lastMatch"]?.integer { facts.append(("matched", "\(ShortText.age(time, now: now)) ago")) }
         if let expiry = fields["expiry"]?.integer {
             facts.append(("expiry", "its next event is deleted at \(SubscriberText.time(expiry))"))
@@ -85,6 +100,20 @@ struct SubscriptionReport {
             facts.append(("retries", ShortText.count(count, "event")))
         }
         return facts
+    }
+
+    private static func facts(ofQueue queue: SubscriberProgress.Queue) -> [Fact] {
+        var depth: [String] = [queue.isPull ? "pull" : "copies", ShortText.count(queue.messages, "message")]
+        if queue.messages > 0, let oldest = queue.oldestMilliseconds {
+            depth.append("the oldest from \(span(oldest)) ago")
+        }
+        let idle: String = span(queue.idleMilliseconds)
+        let consumer: String =
+            queue.isUnattended
+            ? "none for \(idle), although messages wait: start one, or delete the subscription"
+            : "no receive for \(idle)"
+        let isIdle: Bool = queue.isUnattended || queue.idleMilliseconds >= 60_000
+        return [("queue", depth.joined(separator: ", "))] + (isIdle ? [("consumer", consumer)] : [])
     }
 
     private var troubles: [Fact] {

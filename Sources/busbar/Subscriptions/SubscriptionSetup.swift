@@ -33,6 +33,7 @@ struct SubscriptionSetup {
         let wanted = Wanted(pattern: try pattern(replacing: outer), receiver: receiver, letters: letters)
         try parts.checkOwnership(of: local, for: receiver)
         try receiver.check(for: parts)
+        if case .queue(let queue) = receiver { try queue.refuseIfPull(for: "events of a classic bus") }
         let receiverARN: JSONValue?
         do { receiverARN = try apply(wanted, outer, local) } catch let failure as CallFailure {
             throw AdvisedFailure(

@@ -1,21 +1,33 @@
 import Foundation
 import Glibc
 import NodeSettings
+import Synchronization
 
 /// Standard input, output and error. Whoever starts a command may have closed any of them, or stop reading at any time.
 enum StandardStreams {
+    private static let hadNoOutput: Atomic<Bool> = Atomic(false)
+
+    /// Whether the command was started without standard output. What it prints is then discarded.
+    static var isOutputClosed: Bool { hadNoOutput.load(ordering: .relaxed) }
+
     /// Lets a command do all of its work in these cases. Call it first.
     static func secure() {
         // A write without a reader then fails, and does not end the process.
         signal(SIGPIPE, SIG_IGN)
+        hadNoOutput.store(fcntl(STDOUT_FILENO, F_GETFD) == -1, ordering: .relaxed)
         // A file that is opened later would otherwise take the place of a closed stream, and get what the command prints. The
         // lowest free number is always used.
         for descriptor in Int32(0)...2 where fcntl(descriptor, F_GETFD) == -1 { _ = open("/dev/null", O_RDWR) }
     }
 
     /// Writes a line that is not part of the result to standard error, if anybody reads it.
-    static func say(_ line: String) {
-        try? FileHandle.standardError.write(contentsOf: Data((TerminalText.escaped(line) + "\n").utf8))
+    static func say(_ line: String) { writeToErrors(TerminalText.escaped(line) + "\n") }
+
+    /// Replaces the line of the cursor on standard error, which must be a terminal.
+    static func replaceErrorLine(with text: String) { writeToErrors("\r\(TerminalText.escaped(text))\u{1B}[K") }
+
+    private static func writeToErrors(_ text: String) {
+        try? FileHandle.standardError.write(contentsOf: Data(text.utf8))
     }
 
     /// Prints a text of the program or the operator that has several lines.

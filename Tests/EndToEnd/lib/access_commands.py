@@ -17,6 +17,7 @@ HARMLESS = {
     ],
     "it sends or deletes events, within the rights of its caller": [
         "archive import", "bench fleet", "bench uplinks", "bus publish", "dlq purge", "dlq redrive", "function run", "replay",
+        "subscription read",
     ],
     "it changes a resource, but no policy or credential of an account": [
         "bus create", "destination create", "destination delete", "destination pause", "destination resume", "destination settings",

@@ -190,7 +190,7 @@ def delete_subscription(run, kind):
     found = [route for route in subscriptions(run, kind) if kind == "retained" or run.model.is_admitted(kind, route.account)]
     route = run.pick([route for route in found if run.model.subscriptions[route].is_ended] or found)
     run.backups.clear()
-    run.command("subscription", "delete", name(route), account=route.account)
+    run.command("subscription", "delete", name(route), "--yes", account=route.account)
     del run.model.subscriptions[route]
 
 

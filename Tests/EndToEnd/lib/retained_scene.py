@@ -1,7 +1,10 @@
 """What the scenarios of retained buses share."""
 
 import json
+import os
+import subprocess
 
+import cluster
 import session_tools as tools
 from harness import check, equal, queue_arn, until
 
@@ -53,6 +56,27 @@ class Team:
         found = [json.loads(body)["detail"]["n"] for body in self.bodies(url, len(numbers))]
         order = (lambda n: n % 3) if url.endswith(".fifo") else None
         equal(sorted(found, key=order), sorted(numbers, key=order))
+
+
+class Tenant:
+    """An account that can move. It stands for its present node."""
+
+    def __init__(self, account, node):
+        command = [cluster.BUSBAR, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
+        key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
+        self.account, self.node = account, node
+        self.key = {"AccessKeyId": key["accessKeyId"], "SecretAccessKey": key["secretAccessKey"]}
+
+    def client(self, service, _):
+        return tools.client(service, f"http://127.0.0.1:{self.node.ports['api']}", self.key)
+
+
+def make_node(cell, account, seeds):
+    """A node for accounts that can move."""
+    node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
+    os.makedirs(os.path.join(node.directory, "data"))
+    node.extra = {"identities": {"file": f"{node.directory}/identities.json", "sealingKeyFile": f"{node.directory}/sealing"}}
+    return node
 
 
 def share(owner, bus, account, actions=("CreateSubscriber", "UpdateSubscriber", "DescribeEventBus")):

@@ -13,6 +13,7 @@ import pages
 import pytest
 from cluster import BUSBAR
 from prerequisites import AWS, ROOT, need
+from pull_scene import fill
 
 pytestmark = pytest.mark.long
 EXAMPLES = ROOT / "deploy/examples"
@@ -251,6 +252,17 @@ def test_the_kafka_bridge_blames_only_the_message_that_is_too_large(workspace, t
     bridge.until("an empty queue", lambda: not terminal.size("out.fifo"))
     assert [body.split()[0] for body in harness.drain(sqs, "dead.fifo", wait=1, at_least=1)] == ["large"]
     assert list(dict.fromkeys(bridge.output.split())) == [name for name, _, _ in sent if name != "large"]
+
+
+def test_the_kafka_bridge_consumes_a_pull_queue(workspace, terminal):
+    events = boto3.Session().client("eventbridgev2", endpoint_url=terminal.dev.endpoint)
+    bus = events.create_event_bus(Name="orders")["EventBusArn"]
+    fill(events, bus, range(60))
+    workspace.run(BUSBAR, "subscription", "create", "out", "--bus", bus, "--ordered", "--from", "start").succeeds()
+    bridge = workspace.start(terminal.python, "-uc", LIMITED_TOPIC, EXAMPLES / "kafka")
+    bridge.until("an empty queue", lambda: len(bridge.output.split()) >= 60 and not terminal.size("out.fifo"))
+    produced = [json.loads(body)["detail"]["n"] for body in bridge.output.split()]
+    assert sorted(produced, key=lambda n: n % 3) == sorted(range(60), key=lambda n: n % 3)
 
 
 def test_the_kafka_bridge_takes_the_records_of_a_recreated_topic(workspace, terminal):

@@ -1,36 +1,14 @@
 """Messages of subscribers that are only in memory, and share their bodies, outlast a restore, a move and the deletion of their bus."""
 
-import json
 import os
 import shutil
 import subprocess
 
 import cluster
-import session_tools as tools
 from harness import WORK, A, B, equal, part, until
-from retained_scene import Team, share
+from retained_scene import Team, Tenant, make_node, share
 
 BACKUP = os.path.join(WORK, "backup")
-
-
-class Tenant:
-    """An account that can move. It stands for its present node."""
-
-    def __init__(self, account, node):
-        command = [cluster.BUSBAR, "tenant", "add", account, "--json", "--endpoint", "http://127.0.0.1"]
-        key = json.loads(subprocess.check_output([*command, "--config", node._write_configuration()], timeout=60))
-        self.account, self.node = account, node
-        self.key = {"AccessKeyId": key["accessKeyId"], "SecretAccessKey": key["secretAccessKey"]}
-
-    def client(self, service, _):
-        return tools.client(service, f"http://127.0.0.1:{self.node.ports['api']}", self.key)
-
-
-def make_node(cell, account, seeds):
-    node = cluster.Node(cell, f"{cell}-1", [account], gossip={"seeds": seeds})
-    os.makedirs(os.path.join(node.directory, "data"))
-    node.extra = {"identities": {"file": f"{node.directory}/identities.json", "sealingKeyFile": f"{node.directory}/sealing"}}
-    return node
 
 
 def size(account):

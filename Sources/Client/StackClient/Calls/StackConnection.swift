@@ -13,7 +13,7 @@ package final class StackConnection {
     package let endpoint: String
     package let region: String
     package let clock: any BlockingClock
-    package let caller: any AWSCaller
+    package let caller: WireCaller
 
     private let credentialFiles: [String]
     private var identity: Identity?
