@@ -75,6 +75,7 @@ struct PropertyAdapter {
         case .schedule:
             adaptTimes(in: &properties, of: title)
             Self.chooseRawEvents(in: &properties)
+        case .subscriber: removeStartingSequence(from: &properties, of: title)
         case .role: adaptPolicies(ofRole: &properties, title: title)
         case .managedPolicy: properties.members.removeAll { ["Groups", "Roles", "Users"].contains($0.key) }
         default: break
@@ -82,6 +83,16 @@ struct PropertyAdapter {
         properties = Secrets(address: resource.address, remarks: remarks).removed(from: properties)
         resource.properties = kind.type.schema.withoutDefaults(properties)
         return refusal(of: resource.properties, as: kind)
+    }
+
+    private func removeStartingSequence(from properties: inout JSONObject, of title: String) {
+        guard var point = properties["PointInTimeConfiguration"]?.object, point["StartingSequence"] != nil else {
+            return
+        }
+        point["StartingSequence"] = nil
+        properties["PointInTimeConfiguration"] = .object(point)
+        let reason: String = "A new bus has other sequence numbers, so the subscriber starts at the oldest event."
+        remarks.add(.leftOut, "PointInTimeConfiguration.StartingSequence of the \(title)", reason)
     }
 
     private func refusal(of properties: JSONObject, as kind: ResourceKind) -> String? {

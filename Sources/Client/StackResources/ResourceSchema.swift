@@ -102,6 +102,7 @@ package struct ResourceSchema: Sendable {
 
     /// Whether a change of a property, or of a field such as `Property.Field`, needs a new resource.
     package func replaces(_ property: String) -> Bool {
+        if property == PullTag.path { return true }
         let path: [Substring] = property.split(separator: ".")
         if path.count == 2, case .object(let fields)? = self[String(path[0])]?.shape {
             return fields.contains { $0.name == path[1] && $0.replaces }

@@ -16,9 +16,14 @@ extension StackPlan {
         let containers: [TemplateError] = MissingContainers(site: site) { (type: String, name: String) -> Bool in
             coming.contains { $0.type == type && ($0.name ?? name) == name }
         }.errors(in: resources)
+        let past: [StackChange] = earlier.flatMap(\.changes).filter { $0.type == Activity.subscriber }
+        var pullQueues: PullQueueChecks = .init(site: site) { (name: String) -> Bool in
+            // A replacement has the name of the new subscriber, so the former one may be any.
+            past.contains { $0.action == .replace || ($0.action == .delete && $0.name == name) }
+        }
         let problems: [TemplateError] =
             containers + PolicyChecks(site: site).errors(in: resources)
-            + UnavailableTargets(site: site).errors(in: resources)
+            + UnavailableTargets(site: site).errors(in: resources) + pullQueues.errors(in: resources)
         guard problems.isEmpty else { throw StackError.refusal(of: name, problems) }
     }
 

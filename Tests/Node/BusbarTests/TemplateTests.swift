@@ -119,6 +119,7 @@ struct TemplateTests {
         ("- Name: sales", "- Name: sales\n    Policy: {Version: '2012-10-17'}", 7, "policy is not valid"),
         ("- Name: sales", "- Name: sales\n    <<: {Description: a}", 7, "cannot merge"),
         ("QueueName: commands", "QueueName: a.b", 8, "alphanumeric"),
+        ("QueueName: commands", "QueueName: commands\n    tags: {'busbar:pull': true}", 9, "has no subscribers"),
         ("VisibilityTimeout: 60", "VisibilityTimeout: 99999", 10, "VisibilityTimeout"),
         ("VisibilityTimeout: 60", "Visibility: 60", 10, "Unknown Attribute"),
         ("Effect: Allow", "Effect: Permit", 14, "Policy"),

@@ -2,6 +2,7 @@ import AWSWire
 import Brokers
 import EventModel
 import EventsAPI
+import Queues
 import QueuesAPI
 import RuleCatalog
 import SourcesAPI
@@ -37,7 +38,7 @@ enum ResourceCheck {
         do throws(AWSError) {
             switch resource.kind {
             case .bus: try EventService.check(bus: resource.fields, at: bus)
-            case .queue: try QueueService.check(newQueue: resource.fields)
+            case .queue: try check(queue: resource.fields)
             case .destination: try check(destination: resource.fields)
             case .rule: try EventService.check(rule: resource.fields, on: bus)
             case .source: try check(source: resource)
@@ -46,6 +47,14 @@ enum ResourceCheck {
         } catch {
             return error.message + (error.reason.map { " (\($0))" } ?? "")
         }
+    }
+
+    private static func check(queue fields: JSONObject) throws(AWSError) {
+        // No rule can send to a pull queue, and an edge could not follow a change of the tag.
+        guard fields["tags"]?.object?[QueueAttributes.pullTag] == nil else {
+            throw .validation("A template has no subscribers, so it cannot have the tag \(QueueAttributes.pullTag).")
+        }
+        try QueueService.check(newQueue: fields)
     }
 
     private static func check(source: DesiredResource) throws(AWSError) {

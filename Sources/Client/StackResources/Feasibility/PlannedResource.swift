@@ -38,5 +38,39 @@ package struct PlannedResource {
         }
     }
 
+    /// The ARNs to which it sends its events.
+    var targets: [StackValue] {
+        let found: [StackValue?] =
+            switch type {
+            case "AWS::Events::Rule": (properties["Targets"]?.list ?? []).map { $0["Arn"] }
+            case "AWS::EventsV2::Subscriber": [properties["InvokeConfiguration"]?["TargetArn"]]
+            case "AWS::Scheduler::Schedule": [properties["Target"]?["Arn"]]
+            case "AWS::Pipes::Pipe": [properties["Target"]]
+            case "AWS::Lambda::Function": [properties["DeadLetterConfig"]?["TargetArn"]]
+            case "AWS::Lambda::EventInvokeConfig":
+                ["OnSuccess", "OnFailure"].map { properties["DestinationConfig"]?[$0]?["Destination"] }
+            default: []
+            }
+        return Self.arns(among: found)
+    }
+
+    /// The ARNs from which a pipe gets what it sends.
+    var pipeInputs: [StackValue] {
+        Self.arns(among: type == "AWS::Pipes::Pipe" ? [properties["Source"], properties["Enrichment"]] : [])
+    }
+
+    /// That of a function is among its targets.
+    var deadLetterQueues: [StackValue] {
+        let holders: [StackValue?] = [properties, properties["Target"]] + (properties["Targets"]?.list ?? [])
+        let others: [StackValue?] = [
+            properties["OnFailureConfiguration"]?["Arn"], properties["RedrivePolicy"]?["deadLetterTargetArn"],
+        ]
+        return Self.arns(among: holders.map { $0?["DeadLetterConfig"]?["Arn"] } + others)
+    }
+
+    private static func arns(among values: [StackValue?]) -> [StackValue] {
+        values.compactMap { $0 }.filter { TargetChecks.arn($0) != nil }
+    }
+
     func error(at value: StackValue, _ message: String) -> TemplateError { value.error("\(logicalID): \(message)") }
 }

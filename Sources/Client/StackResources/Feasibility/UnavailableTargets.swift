@@ -16,7 +16,7 @@ package struct UnavailableTargets {
     package func errors(in resources: [PlannedResource]) -> [TemplateError] {
         var uses: [(resource: PlannedResource, value: StackValue, arn: TextKey)] = []
         for resource: PlannedResource in resources where resource.changes {
-            for value: StackValue in Self.targets(of: resource) {
+            for value: StackValue in resource.pipeInputs + resource.targets {
                 if let arn: String = value.publicText { uses.append((resource, value, TextKey(arn))) }
             }
         }
@@ -28,22 +28,6 @@ package struct UnavailableTargets {
             }
         }
         return uses.compactMap { use in reasons[use.arn].map { use.resource.error(at: use.value, $0) } }
-    }
-
-    private static func targets(of resource: PlannedResource) -> [StackValue] {
-        let properties: StackValue = resource.properties
-        let found: [StackValue?] =
-            switch resource.type {
-            case "AWS::Events::Rule": (properties["Targets"]?.list ?? []).map { $0["Arn"] }
-            case "AWS::EventsV2::Subscriber": [properties["InvokeConfiguration"]?["TargetArn"]]
-            case "AWS::Scheduler::Schedule": [properties["Target"]?["Arn"]]
-            case "AWS::Pipes::Pipe": ["Source", "Enrichment", "Target"].map { properties[$0] }
-            case "AWS::Lambda::Function": [properties["DeadLetterConfig"]?["TargetArn"]]
-            case "AWS::Lambda::EventInvokeConfig":
-                ["OnSuccess", "OnFailure"].map { properties["DestinationConfig"]?[$0]?["Destination"] }
-            default: []
-            }
-        return found.compactMap { $0 }.filter { TargetChecks.arn($0) != nil }
     }
 
     /// Empty if the node does not tell this caller. The call that writes the target then decides.

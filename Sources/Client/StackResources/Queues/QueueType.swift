@@ -58,7 +58,7 @@ struct QueueType: ResourceType {
 
     func prepare(_ properties: StackValue, at site: ResourceSite) throws(TemplateErrors) -> StackValue {
         var result: StackValue = properties
-        var errors: [TemplateError] = properties.secrecyErrors(in: ["FifoQueue"])
+        var errors: [TemplateError] = properties.secrecyErrors(in: ["FifoQueue"]) + PullTag.errors(in: properties)
         let isFIFO: Bool = properties["FifoQueue"]?.text == "true"
         if properties["FifoQueue"]?.content != .unknown {
             // The API refuses these attributes for a standard queue even with their defaults.
@@ -80,7 +80,7 @@ struct QueueType: ResourceType {
             errors.append(managed.error("a queue cannot have both KmsMasterKeyId and SqsManagedSseEnabled"))
         }
         try TemplateErrors.throwIfAny(errors + Self.errors(inRedrivePolicy: properties["RedrivePolicy"]))
-        return result
+        return PullTag.prepared(result)
     }
 
     func read(_ spec: ResourceSpec, identity: ResourceIdentity?, at site: ResourceSite) throws(CallFailure)
@@ -109,6 +109,9 @@ struct QueueType: ResourceType {
         // The call also succeeds for a queue that exists with these attributes, and leaves its tags alone.
         guard OwnerTag.mark(in: try Self.tags.read(url, at: site)) == .owner(spec.owner) else {
             throw CallFailure(.conflict, "The queue \(name) exists already.")
+        }
+        if PullTag.isSet(in: spec.tags), try !site.isPullQueue(at: url) {
+            throw CallFailure(.refused, "The node has no pull queues. Its operator must upgrade it first.")
         }
         return Self.identity(name: name, url: url, at: site)
     }
@@ -144,7 +147,9 @@ struct QueueType: ResourceType {
     }
 
     func drift(of live: LiveResource, from spec: ResourceSpec) -> [String] {
-        schema.differences(of: live.properties, from: Self.completed(spec.properties))
+        let isPull: Bool = spec.properties[PullTag.path] != nil || PullTag.isSet(in: spec.tags)
+        return schema.differences(of: live.properties, from: Self.completed(spec.properties))
+            + (PullTag.isSet(in: live.tags) == isPull ? [] : [PullTag.path])
     }
 
     /// With the default that depends on another property.
@@ -157,7 +162,7 @@ struct QueueType: ResourceType {
     /// Nil if none of the properties is an attribute.
     private static func attributes(_ names: [String], of properties: JSONObject) -> JSONValue? {
         var attributes: JSONObject = JSONObject()
-        for name in names where name != "QueueName" && name != "Tags" {
+        for name in names where !["QueueName", "Tags", PullTag.path].contains(name) {
             attributes[name] = properties[name].map { .string($0.spelling ?? $0.text) }
         }
         return attributes.members.isEmpty ? nil : .object(attributes)

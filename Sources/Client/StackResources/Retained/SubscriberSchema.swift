@@ -85,6 +85,7 @@ enum SubscriberSchema {
     private static let point: [PropertyRule] = [
         PropertyRule("PointType", isRequired: true, allowed: .oneOf(["HORIZON", "TIMESTAMP"])),
         PropertyRule("StartingPoint", .integer),
+        PropertyRule("StartingSequence", .integer),
         PropertyRule("EndPoint", .integer),
     ]
 
