@@ -71,6 +71,7 @@ extension InspectionService {
         {
             object["messages"] = .integer(size.count)
             object["bytes"] = .integer(size.bytes)
+            if router.queues.queue(queue)?.attributes.isPull == true { object["isPull"] = true }
             if size.count > 0 {
                 object["oldest"] = size.oldest.map { .integer(router.clock.wallTime(of: $0).milliseconds) }
             }

@@ -72,6 +72,12 @@ def test_chromium_shares_a_retained_bus_and_pauses_rewinds_and_revokes_a_subscri
 
 @pytest.mark.long
 @pytest.mark.deadline(1_200)
+def test_chromium_makes_a_pull_queue_and_asks_before_unread_events_are_lost(workspace):
+    workspace.script("console_pull.py", nodes=ANY_ACCOUNT)
+
+
+@pytest.mark.long
+@pytest.mark.deadline(1_200)
 def test_chromium_signs_in_through_a_provider_at_a_gateway(workspace):
     workspace.script("console_sign_in.py", need("oidc"), nodes=[f"west/west-{number}=*" for number in (1, 2, 3)])
 

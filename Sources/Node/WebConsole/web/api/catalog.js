@@ -1,5 +1,6 @@
 // The resources of the account that a form can offer, as names by ARN.
 import { call, signed } from "./client.js";
+import { isDenied } from "./http.js";
 import { tenant } from "./session.js";
 import { canonicalQuery } from "./signing.js";
 
@@ -62,9 +63,21 @@ export const listQueues = () =>
     return [names.map((/** @type {string} */ name) => [ownArn("sqs", name), name]), page.NextToken];
   });
 
+/** The queues that take messages, which pull queues do not. Those that the user may not describe count too. */
+export async function listTargetQueues() {
+  const readPullQueues = collect(async (after) => {
+    const page = await call("inspect", "ListQueueSizes", { after });
+    /** @type {Fields[]} */
+    const queues = page.queues;
+    return [queues.filter(({ isPull }) => isPull).map(({ queue }) => [queue, queue]), page.cursor];
+  }).catch((error) => (isDenied(error) ? {} : Promise.reject(error)));
+  const [all, pulled] = await Promise.all([listQueues(), readPullQueues]);
+  return Object.fromEntries(Object.entries(all).filter(([arn]) => !(arn in pulled)));
+}
+
 /** The queues that can take dead letters. */
 export const listStandardQueues = async () =>
-  Object.fromEntries(Object.entries(await listQueues()).filter(([arn]) => !arn.endsWith(".fifo")));
+  Object.fromEntries(Object.entries(await listTargetQueues()).filter(([arn]) => !arn.endsWith(".fifo")));
 
 export const listFunctions = () =>
   collect(async (Marker) => {

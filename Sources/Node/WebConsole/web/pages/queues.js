@@ -1,5 +1,6 @@
 import { call } from "../api/client.js";
-import { parseObject } from "../api/http.js";
+import { isDenied, parseObject } from "../api/http.js";
+import { readSubscribers } from "../api/retained.js";
 import { tenant } from "../api/session.js";
 import { activityCard, queueActivity } from "../ui/activity.js";
 import { code } from "../ui/code.js";
@@ -12,10 +13,12 @@ import { lazy, live } from "../ui/live.js";
 import { describe, href, resource } from "../ui/names.js";
 import { listCard } from "../ui/resources.js";
 import { pager, position } from "../ui/table.js";
-import { actions, badge, button, card, disclosure, empty, facts, heading, link, stat } from "../ui/widgets.js";
+import { actions, badge, button, card, disclosure, empty, facts, heading, link, notice, stat } from "../ui/widgets.js";
 import { summary } from "./events.js";
 import { policyCard } from "./policy.js";
 import { makeRuleButton } from "./rule-fields.js";
+
+const pullNote = "Pull queue. Its unread events are in the bus, and are not counted here";
 
 /** @type {Column<Fields>[]} */
 export const sizeColumns = [
@@ -60,7 +63,7 @@ export async function queuesPage(view) {
     nameOf: (row) => describe(row.queue).name,
     scope: (row) => aboutQueue(row.queue),
     columns: [
-      { title: "Name", cell: (row) => resource(row.queue) },
+      { title: "Name", cell: (row) => [resource(row.queue), row.isPull && h("small", "muted line", pullNote)] },
       { title: "Deliveries", cell: (row) => healthState(row.health) },
       ...sizeColumns,
     ],
@@ -81,12 +84,29 @@ export async function queuesPage(view) {
 /** @param {string} name */
 export const queueUrl = (name) => `${location.origin}/${tenant().account}/${name}`;
 
+/** @param {string} name */
+const readQueue = (name) => call("sqs", "GetQueueAttributes", { QueueUrl: queueUrl(name), AttributeNames: ["All"] });
+
 /**
  * @param {string} name
  * @returns {Promise<Record<string, string>>}
  */
-export const readAttributes = async (name) =>
-  (await call("sqs", "GetQueueAttributes", { QueueUrl: queueUrl(name), AttributeNames: ["All"] })).Attributes;
+export const readAttributes = async (name) => (await readQueue(name)).Attributes;
+
+/**
+ * Says where the unread events of a pull queue are.
+ * @param {string} arn
+ */
+async function pullNotice(arn) {
+  const all = await readSubscribers().catch((error) => (isDenied(error) ? undefined : Promise.reject(error)));
+  const own = all?.find(({ TargetArn }) => TargetArn === arn);
+  if (all && !own)
+    return notice("warn", "This pull queue has no subscriber", "It gets events only as the target of a subscriber.");
+  const place = own
+    ? ["the bus ", resource(own.EventBusArn), ", behind the position of ", resource(own.SubscriberArn)]
+    : "the bus of its subscriber";
+  return notice("info", "This is a pull queue", ["Its unread events are in ", place, ". Nothing else can send to it."]);
+}
 
 /** @param {Fields} message */
 const messageRow = ({ id, time, group, attributes, isReceived, body = "This message cannot be read." }) =>
@@ -102,14 +122,17 @@ const messageRow = ({ id, time, group, attributes, isReceived, body = "This mess
 
 /**
  * @param {string} queue
+ * @param {boolean} isPull
  * @param {View} view
  */
-async function messages(queue, view) {
+async function messages(queue, isPull, view) {
   const page = await call("inspect", "PeekMessages", { queue, after: position(view).after });
   const more = page.cursor && (await call("inspect", "PeekMessages", { queue, after: page.cursor, limit: 1 })).cursor;
   return [
     h("div", "rows", page.messages.map(messageRow)),
-    empty("No messages", "Nothing waits here."),
+    isPull
+      ? empty("No stored messages", "A pull queue stores only slow, failed and redriven messages.")
+      : empty("No messages", "Nothing waits here."),
     pager(view, more && page.cursor),
   ];
 }
@@ -118,19 +141,21 @@ async function messages(queue, view) {
 export async function queuePage(view) {
   const [name] = view.params;
   const QueueUrl = queueUrl(name);
-  const { QueueArn, Policy } = await readAttributes(name);
+  const { Attributes, IsPull: isPull = false } = await readQueue(name);
+  const { QueueArn, Policy } = Attributes;
+  const purging = isPull
+    ? `The subscriber skips all unread events, and the stored messages of ${name} will be deleted for good.`
+    : `All messages in ${name} will be deleted for good.`;
+  const deleting = `${name} and its ${isPull ? "stored " : ""}messages will be deleted for good.`;
   const controls = [
-    link(href(["history"], { target: QueueArn }), "Past events", "button"),
+    !isPull && link(href(["history"], { target: QueueArn }), "Past events", "button"),
     button("Refresh", view.reload),
-    destructive(
-      "Purge queue",
-      `All messages in ${name} will be deleted for good.`,
-      queueCall("PurgeQueue", { QueueUrl }),
-      view.reload,
-    ),
+    destructive("Purge queue", purging, queueCall("PurgeQueue", { QueueUrl }), view.reload),
     destructive(
       "Delete queue",
-      `${name} and its messages will be deleted for good.`,
+      isPull
+        ? `${deleting} Its subscriber then waits at its position, and still holds the events of the bus.`
+        : deleting,
       queueCall("DeleteQueue", { QueueUrl }),
       () => location.assign("#/queues"),
     ),
@@ -140,10 +165,10 @@ export async function queuePage(view) {
     return h(
       "div",
       "stats",
-      stat("Available", number(+present.ApproximateNumberOfMessages)),
+      stat("Available", number(+present.ApproximateNumberOfMessages), isPull && "With a filter, an estimate"),
       stat("In flight", number(+present.ApproximateNumberOfMessagesNotVisible)),
       stat("Delayed", number(+present.ApproximateNumberOfMessagesDelayed)),
-      stat("Retention", duration(+present.MessageRetentionPeriod)),
+      stat("Retention", duration(+present.MessageRetentionPeriod), isPull && "Of stored messages"),
     );
   });
   const read = () => readAttributes(name);
@@ -152,13 +177,19 @@ export async function queuePage(view) {
   return [
     heading(name, QueueArn, controls, link("#/queues", "Queues")),
     healthPart(view.signal, aboutQueue(QueueArn)),
+    isPull && lazy(() => pullNotice(QueueArn)),
     stats,
     activityCard(queueActivity(name), view.signal),
     card(
-      "Messages",
-      lazy(() => messages(name, view)),
+      isPull ? "Stored messages" : "Messages",
+      lazy(() => messages(name, isPull, view)),
       h("span", "muted", "Viewing leaves them in the queue"),
     ),
-    policyCard(Policy, { Action: "sqs:SendMessage", Resource: QueueArn }, { read, put }, view.reload),
+    policyCard(
+      Policy,
+      { Action: isPull ? "sqs:ReceiveMessage" : "sqs:SendMessage", Resource: QueueArn },
+      { read, put },
+      view.reload,
+    ),
   ];
 }

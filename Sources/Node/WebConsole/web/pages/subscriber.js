@@ -9,9 +9,10 @@ import { dialog, formDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { count, date, duration, number } from "../ui/format.js";
 import { describe, href, lettersUrl, resource } from "../ui/names.js";
-import { pointFields, pointOf } from "../ui/position.js";
+import { pointFields, positionOf } from "../ui/position.js";
 import { pauseButton } from "../ui/resources.js";
 import { button, failure, muted } from "../ui/widgets.js";
+import { queueUrl } from "./queues.js";
 import { editSubscription, subscriberValues } from "./subscription-form.js";
 
 /** @type {Record<string, string>} */
@@ -20,6 +21,7 @@ const bodies = { RAW: "The event's data", WITH_METADATA: "The data and its metad
 /** @param {Fields} subscriber */
 function startOf({ PointInTimeConfiguration: point, CreationTime }) {
   if (!point) return `At its creation, ${date(CreationTime * 1000)}`;
+  if (point.StartingSequence !== undefined) return `At sequence ${point.StartingSequence}`;
   return point.PointType === "HORIZON" ? "At the beginning of the bus" : date(point.StartingPoint * 1000);
 }
 
@@ -49,20 +51,27 @@ function detailsOf(subscriber) {
 
 /**
  * @param {Fields} subscriber
+ * @param {boolean} isPull
  * @param {() => void} done
  */
-const rewind = ({ Name, SubscriberArn: subscriber }, done) =>
+const rewind = ({ Name, SubscriberArn: subscriber }, isPull, done) =>
   formDialog(`Rewind ${Name}`, {
     label: "Rewind",
     service: "inspect",
     fields: [
-      pointFields("Go on from", { time: "A time", start: "The beginning", latest: "Now, and skip all unread events" }),
+      pointFields("Go on from", {
+        time: "A time",
+        sequence: "A sequence number",
+        start: "The beginning",
+        latest: "Now, and skip all unread events",
+      }),
       muted("Events that it has had arrive again, with the same IDs. Other subscribers notice nothing."),
+      isPull && muted("They replace the unread messages of the pull queue."),
     ],
     request(values) {
-      const point = pointOf(values);
-      const input = typeof point === "number" ? { subscriber, time: point } : { subscriber, to: point };
-      return { service: "inspect", operation: "RewindSubscriber", input };
+      const point = positionOf(values);
+      const place = typeof point === "object" ? point : { [typeof point === "number" ? "time" : "to"]: point };
+      return { service: "inspect", operation: "RewindSubscriber", input: { subscriber, ...place } };
     },
     done,
   });
@@ -72,10 +81,11 @@ const rewind = ({ Name, SubscriberArn: subscriber }, done) =>
  * @param {() => void} done
  * @returns {Promise<import("./subscription.js").Kind>}
  */
-export async function retainedKind({ arn: SubscriberArn, bus }, done) {
+export async function retainedKind({ arn: SubscriberArn, bus, queue: target }, done) {
   const subscriber = await call("eventbridgev2", "DescribeSubscriber", { SubscriberArn });
   const { Name, State, Revoked } = subscriber;
   const isPaused = State === "STOPPED";
+  const isPull = Boolean(target?.isPull);
   const consequences = {
     pause: "It keeps its position. Its events wait in the bus, until the retention of the bus deletes them.",
     resume: "It goes on from its position, with the events that have waited.",
@@ -94,6 +104,7 @@ export async function retainedKind({ arn: SubscriberArn, bus }, done) {
         "p",
         "",
         "This deletes the subscriber with its position. Your queues, functions and dead letters stay.",
+        isPull && " Its pull queue then has only the messages that were received and not deleted, or were set aside.",
       ),
       run: (changes) => deleteSubscriber(changes, subscriber),
       done: () => location.assign("#/subscriptions"),
@@ -102,12 +113,15 @@ export async function retainedKind({ arn: SubscriberArn, bus }, done) {
   return {
     controls: !Revoked && [
       pauseButton(isPaused, consequences, change, done),
-      button("Rewind…", () => rewind(subscriber, done)),
+      button("Rewind…", () => rewind(subscriber, isPull, done)),
       subscriberParts(Name).isOwn(subscriber) && button("Edit", edit),
     ],
     removal: button("Unsubscribe", remove, "caution"),
     retries: [{ service: "inspect", operation: "RetrySubscriber", input: { subscriber: SubscriberArn } }],
-    details: detailsOf(subscriber),
+    details: {
+      "Pull queue": isPull && h("code", "", queueUrl(describe(subscriber.InvokeConfiguration.TargetArn).name)),
+      ...detailsOf(subscriber),
+    },
     letters: (queue && lettersUrl(queue)) || href(["dead-letters", `kept:subscriber/${Name}`]),
     activity: subscriberActivity(describe(bus).name, Name),
   };

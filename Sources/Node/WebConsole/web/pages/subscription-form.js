@@ -6,14 +6,14 @@ import { read } from "../subscriptions/calls.js";
 import { changesDialog } from "../subscriptions/dialog.js";
 import { letterQueueOf, partsOf, readLocal, readRule } from "../subscriptions/parts.js";
 import { subscribe } from "../subscriptions/setup.js";
-import { putSubscriber, subscriberParts } from "../subscriptions/subscriber.js";
+import { pullQueueName, putSubscriber, subscriberParts } from "../subscriptions/subscriber.js";
 import { secretDialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
 import { patternField } from "../ui/editing.js";
 import { checkbox, field, input, pair, required, select, valuesOf, variants } from "../ui/forms.js";
 import { compact, parseField } from "../ui/json.js";
 import { describe } from "../ui/names.js";
-import { pointFields, pointOf } from "../ui/position.js";
+import { pointFields, positionOf } from "../ui/position.js";
 import { muted, notice } from "../ui/widgets.js";
 import { newSigningSecret as newSecret } from "./connection-form.js";
 import { busMenu, filterBuilder, matchPreview } from "./filter-builder.js";
@@ -49,17 +49,51 @@ export const webhookFields = (url, connection) =>
 /** @param {Partial<Values>} values */
 export const webhookReceiver = ({ url, connection }) => ({ url, connection, newSecret, showSecret });
 
-/** @param {Partial<Values>} present */
-function receiverFields({ queue, function: name, url, connection }) {
+/**
+ * Only a retained bus has pull queues. There they are the default, until the user has chosen or named a receiver.
+ * @param {HTMLSelectElement} menu
+ * @param {HTMLInputElement} queue
+ * @param {HTMLInputElement} bus
+ */
+function offerPullQueue(menu, queue, bus) {
+  const option = new Option("Pull queue", "pull");
+  let isChosen = false;
+  const noteChoice = () => {
+    isChosen = true;
+  };
+  const follow = () => {
+    const isOffered = isRetained(bus.value);
+    if (isOffered === menu.contains(option)) return;
+    const kind = menu.value === "pull" ? "queue" : menu.value;
+    if (isOffered) menu.prepend(option);
+    else option.remove();
+    menu.value = isOffered && !isChosen && !queue.value ? "pull" : kind;
+    menu.removeEventListener("input", noteChoice);
+    menu.dispatchEvent(new Event("input"));
+    menu.addEventListener("input", noteChoice);
+  };
+  menu.addEventListener("input", noteChoice);
+  bus.addEventListener("input", follow);
+  follow();
+}
+
+/**
+ * @param {Partial<Values>} present
+ * @param {HTMLInputElement} bus
+ */
+function receiverFields({ queue, function: name, url, connection }, bus) {
   const kinds = { queue: "Queue", webhook: "Webhook", function: "Function" };
   const menu = select("kind", kinds, (url && "webhook") || (name && "function") || "queue");
   const queueName = shaped("[\\w\\-]+(\\.fifo)?", "The name of a queue");
   const functionName = shaped("[\\w\\-]+(:[\\w$\\-]+)?", "The name of a function, optionally with :ALIAS");
+  const queueInput = input("queue", queue, { ...queueName, ...required });
   const parts = variants(menu, {
-    queue: field("Queue", input("queue", queue, { ...queueName, ...required }), "It is created if it does not exist."),
+    pull: muted("Your consumers read the bus through an SQS queue with the name of the subscription."),
+    queue: field("Queue", queueInput, "It gets a copy of each event, and is created if it does not exist."),
     function: field("Function", input("function", name, { ...functionName, ...required })),
     webhook: webhookFields(url, connection),
   });
+  offerPullQueue(menu, queueInput, bus);
   return [field("Deliver to", menu), parts];
 }
 
@@ -82,6 +116,7 @@ function startFields(bus) {
     latest: "Now",
     week: "A week ago",
     time: "At a time",
+    sequence: "At a sequence number",
     start: "At the beginning",
   });
   const part = h("fieldset", "stack", pair(start), checkbox("ordered", "Keep the order of each group"));
@@ -94,7 +129,7 @@ function startFields(bus) {
 }
 
 /** @param {Values} values */
-const startOf = (values) => (values.point === "week" ? Math.floor(now() / 1000) - 7 * 86400 : pointOf(values));
+const startOf = (values) => (values.point === "week" ? Math.floor(now() / 1000) - 7 * 86400 : positionOf(values));
 
 /**
  * @param {Partial<Values>} present Without a name for a new subscription. That to a retained bus has its `subscriber`.
@@ -123,7 +158,7 @@ export function editSubscription(present, done) {
       patternPart,
       matchPreview(bus, pattern, startTime),
       present.subscriber && muted("A changed pattern applies from the present position on."),
-      present.subscriber ? fixedReceiver(present) : receiverFields(present),
+      present.subscriber ? fixedReceiver(present) : receiverFields(present, bus),
       field(
         "Dead-letter queue",
         input("letters", present.letters, shaped("[\\w\\-]+", "The name of a standard queue")),
@@ -131,10 +166,12 @@ export function editSubscription(present, done) {
       ),
     ],
     async run(changes, values) {
-      const { name, bus, letters, queue, function: target, url, connection } = values;
+      const { name, bus, letters, function: target, url, connection } = values;
+      const isPull = values.kind === "pull";
+      const queue = isPull ? pullQueueName(name, Boolean(values.ordered)) : values.queue;
       if (values.pattern.trim() || !isRetained(bus)) parseField("The pattern", values.pattern);
       if (letters === queue) throw new Error("The dead-letter queue must be another queue.");
-      const receiver = { queue, function: target, ...webhookReceiver({ url, connection }) };
+      const receiver = { queue, isPull, function: target, ...webhookReceiver({ url, connection }) };
       const wanted = { pattern: compact(values.pattern), receiver, letters };
       if (isRetained(bus)) {
         const source = { bus, start: startOf(values), isOrdered: Boolean(values.ordered) };

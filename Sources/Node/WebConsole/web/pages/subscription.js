@@ -7,10 +7,10 @@ import { activityCard } from "../ui/activity.js";
 import { code } from "../ui/code.js";
 import { dialog } from "../ui/dialog.js";
 import { h } from "../ui/dom.js";
-import { date, number, relative } from "../ui/format.js";
+import { date, duration, number, relative } from "../ui/format.js";
 import { attention } from "../ui/health.js";
 import { live } from "../ui/live.js";
-import { describe, lettersUrl } from "../ui/names.js";
+import { describe, lettersUrl, resource } from "../ui/names.js";
 import { table } from "../ui/table.js";
 import { behind, isLagKnown, verdictOf } from "../ui/verdict.js";
 import {
@@ -68,9 +68,9 @@ const stops = {
 };
 
 /** @param {Fields} subscription */
-function notices({ verdict, reason, kind, isPaused, wait, expiry, state, records }) {
+function notices({ verdict, reason, kind, isPaused, wait, expiry, state, records, queue }) {
   const [tone, title, text = reason] = stops[verdict] ?? [];
-  const isUrgent = expiry - now() < day && state !== "running" && state !== "ended";
+  const isUrgent = expiry - now() < day && (state !== "running" || queue?.isUnattended) && state !== "ended";
   const isRefused =
     ["void", "unbound", "unfinished"].includes(verdict) ||
     (verdict === "failing" &&
@@ -81,6 +81,7 @@ function notices({ verdict, reason, kind, isPaused, wait, expiry, state, records
   return [
     tone && notice(tone, title, text),
     wait && notice("warn", causes[wait.cause] ?? "It waits", wait.message),
+    queue?.isUnattended && notice("bad", "Nobody receives from its queue", "Start its consumers, or unsubscribe."),
     isPaused && verdict !== "revoked" && notice("info", "It is paused", `Its events wait ${place}.`),
     isUrgent && notice("warn", "It is about to lose events", ["Its next event expires ", relative(expiry), "."]),
     kind === "classic" && isRefused && notice("info", "If a part was changed or deleted", repair),
@@ -115,6 +116,25 @@ function figures(subscription, { letters }) {
     stat("Lag in time", !unknown && waiting === 0 ? "0 s" : behind(subscription) || "–", "The oldest that waits"),
     stat("Last match", relative(lastMatch), lastMatch ? date(lastMatch) : "None is known"),
     stat("Letters", number(letterCount), url && link(url, "Dead letters"), letterCount > 0 && "warn"),
+  );
+}
+
+/**
+ * Nothing unless it is a subscriber whose target is a queue that the user may see.
+ * @param {Fields} subscription
+ */
+function queueFigures({ queue, target }) {
+  if (!queue) return undefined;
+  const { isPull, messages, oldestMilliseconds: oldest, idleMilliseconds: idle, isUnattended } = queue;
+  const tone = isUnattended && "bad";
+  const kind = isPull ? "Its unread events stay in the bus" : "It gets a copy of each event";
+  return h(
+    "div",
+    "stats",
+    stat(isPull ? "Pull queue" : "Queue", resource(target), kind),
+    stat("Messages", number(messages), "Waiting and in flight"),
+    stat("Oldest message", oldest === undefined ? "–" : duration(oldest / 1000), "Its age", tone),
+    stat("Without a receive", duration(idle / 1000), "At most since the node's start", tone),
   );
 }
 
@@ -221,6 +241,7 @@ async function page(name, { signal, reload }) {
       isChanged && notice("info", "Its state has changed since this page was loaded", "", button("Reload", reload)),
       notices(present),
       figures(present, kind),
+      queueFigures(present),
       h("section", "card", drawWay(present)),
       attention({ records: present.records.filter(hasOwnRow) }),
       contractCard(present),

@@ -135,6 +135,15 @@ export const queueAttributes = async (QueueUrl, region) =>
   (await read("sqs", "GetQueueAttributes", { QueueUrl, AttributeNames: ["All"] }, region))?.Attributes;
 
 /**
+ * Nothing if the queue does not exist. The tag does not prove it, because a node without pull queues stores it like any other.
+ * @param {string} QueueUrl Its name.
+ */
+export async function isPullQueue(QueueUrl) {
+  const output = await read("sqs", "GetQueueAttributes", { QueueUrl, AttributeNames: ["QueueArn"] });
+  return output && Boolean(output.IsPull);
+}
+
+/**
  * The regions with a dead-letter queue, because each rule needs one in its own region.
  * @param {Parts} parts
  */

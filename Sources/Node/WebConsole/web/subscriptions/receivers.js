@@ -1,7 +1,7 @@
 // Where the events of a subscription end: a queue, a function or a webhook.
 import { ownArn } from "../api/catalog.js";
 import { read } from "./calls.js";
-import { queueAttributes } from "./parts.js";
+import { isPullQueue, queueAttributes } from "./parts.js";
 import { allowing } from "./policies.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
@@ -12,12 +12,16 @@ import { allowing } from "./policies.js";
  * It has one of `queue`, `function` and `url`.
  * @typedef {object} Receiver
  * @property {string} [queue]
+ * @property {boolean} [isPull] Whether the queue must be a pull queue.
  * @property {string} [function]
  * @property {string} [url]
  * @property {string} [connection] Its name. Without one, the subscription has its own, which signs the requests.
  * @property {() => string} newSecret
  * @property {(secret: string) => void} showSecret Called once the connection has the secret.
  */
+
+/** @param {string} queue */
+const attributesFor = (queue) => (queue.endsWith(".fifo") ? { FifoQueue: "true" } : undefined);
 
 /** @param {string} Name */
 async function connectionArn(Name) {
@@ -30,10 +34,33 @@ async function connectionArn(Name) {
  * Refuses a receiver that must exist beforehand and does not.
  * @param {Receiver} receiver
  */
-export async function checkReceiver({ function: FunctionName, connection }) {
+export async function checkReceiver({ function: FunctionName, connection, queue, isPull }) {
+  if (queue && isPull && (await isPullQueue(queue)) === false)
+    throw new Error(`You have a queue ${queue} already, which is no pull queue. Choose another name.`);
   if (connection) await connectionArn(connection);
   if (FunctionName && !(await read("lambda", "GetFunctionConfiguration", { FunctionName })))
     throw new Error(`There is no function ${FunctionName}.`);
+}
+
+/** @param {(string | undefined)[]} queues The names of queues that are to get copies or dead letters. */
+export async function refusePullQueues(...queues) {
+  for (const queue of queues)
+    if (queue && (await isPullQueue(queue)))
+      throw new Error(`${queue} is a pull queue, which takes only the events of its subscriber. Choose another queue.`);
+}
+
+/**
+ * @param {Changes} changes
+ * @param {string} QueueName
+ */
+async function ensurePullQueue(changes, QueueName) {
+  if (await isPullQueue(QueueName)) return;
+  const input = { QueueName, Attributes: attributesFor(QueueName), tags: { "busbar:pull": "true" } };
+  await changes.make("sqs", "CreateQueue", input);
+  if (!changes.isPreview && !(await isPullQueue(QueueName)))
+    throw new Error(
+      `The node must be upgraded first. It has made ${QueueName} an ordinary queue, which you can delete.`,
+    );
 }
 
 /**
@@ -44,8 +71,7 @@ export async function checkReceiver({ function: FunctionName, connection }) {
  */
 export async function ensureQueue(changes, QueueName, region) {
   const present = await queueAttributes(QueueName, region);
-  const Attributes = QueueName.endsWith(".fifo") ? { FifoQueue: "true" } : undefined;
-  if (!present) await changes.make("sqs", "CreateQueue", { QueueName, Attributes }, region);
+  if (!present) await changes.make("sqs", "CreateQueue", { QueueName, Attributes: attributesFor(QueueName) }, region);
   return present;
 }
 
@@ -100,8 +126,12 @@ export async function prepareReceiver(changes, parts, local, receiver) {
       : ownArn("lambda", `function:${receiver.function}`);
     return { fields: { Arn }, grants: [allowing(url ? "events:InvokeApiDestination" : "lambda:InvokeFunction", Arn)] };
   }
+  if (receiver.isPull) await ensurePullQueue(changes, queue);
   const SqsParameters = queue.endsWith(".fifo") ? { MessageGroupId: parts.outer?.Name } : undefined;
-  return { fields: { Arn: ownArn("sqs", queue), SqsParameters }, grants: await prepareQueue(changes, queue) };
+  const grants = await (receiver.isPull
+    ? queueGrants(queue, await queueAttributes(queue))
+    : prepareQueue(changes, queue));
+  return { fields: { Arn: ownArn("sqs", queue), SqsParameters }, grants };
 }
 
 /**
@@ -109,8 +139,14 @@ export async function prepareReceiver(changes, parts, local, receiver) {
  * @param {Changes} changes
  * @param {string} queue
  */
-export async function prepareQueue(changes, queue) {
-  const KeyId = (await ensureQueue(changes, queue))?.KmsMasterKeyId;
+export const prepareQueue = async (changes, queue) => queueGrants(queue, await ensureQueue(changes, queue));
+
+/**
+ * @param {string} queue
+ * @param {Fields} [attributes]
+ */
+async function queueGrants(queue, attributes) {
+  const KeyId = attributes?.KmsMasterKeyId;
   const key = KeyId && !KeyId.startsWith("alias/aws/") && (await read("kms", "DescribeKey", { KeyId }));
   const keyGrants = key ? [allowing(["kms:GenerateDataKey", "kms:Decrypt"], key.KeyMetadata.Arn)] : [];
   return [allowing("sqs:SendMessage", ownArn("sqs", queue)), ...keyGrants];

@@ -16,7 +16,7 @@ import {
   regionOf,
 } from "./parts.js";
 import { allowing, allowRules, EditedPolicy, isEquivalent, policyOf } from "./policies.js";
-import { checkReceiver, ensureQueue, prepareReceiver } from "./receivers.js";
+import { checkReceiver, ensureQueue, prepareReceiver, refusePullQueues } from "./receivers.js";
 
 /** @typedef {import("./calls.js").Changes} Changes */
 /** @typedef {import("./parts.js").Parts} Parts */
@@ -154,6 +154,7 @@ export async function subscribe(changes, parts, { pattern: EventPattern, receive
   const local = await readLocal(parts);
   checkOwnership(parts, local, receiver);
   await checkReceiver(receiver);
+  await refusePullQueues(receiver.queue, letters);
   for (const one of [rule, local.rule])
     if (one?.State === "DISABLED") changes.warnings.push(`The rule ${one.Arn} is disabled, and stays so.`);
 

@@ -3,10 +3,11 @@
 import { ownArn } from "../api/catalog.js";
 import { APIError, isDenied } from "../api/http.js";
 import { tenant } from "../api/session.js";
+import { count } from "../ui/format.js";
 import { isDeniedByResource, read } from "./calls.js";
 import { deleteConnection, deleteWebhook, ownName, readRole } from "./parts.js";
 import { isEquivalent } from "./policies.js";
-import { checkReceiver, prepareQueue, prepareReceiver } from "./receivers.js";
+import { checkReceiver, prepareQueue, prepareReceiver, refusePullQueues } from "./receivers.js";
 import { deleteRole } from "./removal.js";
 import { checkOwnership, pruneRole, putRole } from "./setup.js";
 
@@ -19,7 +20,7 @@ import { checkOwnership, pruneRole, putRole } from "./setup.js";
  * @property {string} pattern Empty for all events.
  * @property {import("./receivers.js").Receiver} receiver
  * @property {string} letters The name of a queue, or empty.
- * @property {import("../ui/position.js").Point} start
+ * @property {import("../ui/position.js").Position} start
  * @property {boolean} isOrdered
  */
 
@@ -38,6 +39,12 @@ export function subscriberParts(name) {
   };
 }
 
+/**
+ * @param {string} name Of the subscription.
+ * @param {boolean} isOrdered
+ */
+export const pullQueueName = (name, isOrdered) => name.replaceAll(".", "_") + (isOrdered ? ".fifo" : "");
+
 /** @param {Parts} parts */
 async function readLocal({ Name }) {
   const [role, connection, destination] = await Promise.all([
@@ -55,7 +62,10 @@ async function readLocal({ Name }) {
  * @param {string} TargetArn
  */
 function create(changes, { name, Name, mark }, { bus, pattern, receiver, letters, start, isOrdered }, TargetArn) {
-  const point = start === "start" ? { PointType: "HORIZON" } : { PointType: "TIMESTAMP", StartingPoint: start };
+  const point =
+    typeof start === "number"
+      ? { PointType: "TIMESTAMP", StartingPoint: start }
+      : { PointType: "HORIZON", ...(typeof start === "object" && { StartingSequence: start.sequence }) };
   return changes.make("eventbridgev2", "CreateSubscriber", {
     Name: name,
     EventBusArn: bus,
@@ -108,6 +118,7 @@ export async function putSubscriber(changes, parts, wanted, SubscriberArn) {
   const local = await readLocal(parts);
   checkOwnership(parts, local, receiver);
   await checkReceiver(receiver);
+  await refusePullQueues(letters);
 
   const prepared = await prepareReceiver(changes, parts, local, receiver);
   if (present && !changes.isPreview && prepared.fields.Arn !== present.InvokeConfiguration.TargetArn)
@@ -132,6 +143,20 @@ export async function putSubscriber(changes, parts, wanted, SubscriberArn) {
 }
 
 /**
+ * What the deletion of a subscriber would leave unread, as a sentence; nothing if it has read all.
+ * @param {string} subscriber
+ */
+async function unreadWarning(subscriber) {
+  const unknown = "Its lag is unknown, so it may have unread events. They will not be delivered.";
+  const status = await read("inspect", "GetSubscriberStatus", { subscriber }).catch((error) =>
+    isDenied(error) ? /** @type {Fields} */ ({}) : Promise.reject(error),
+  );
+  if (!status || status.state === "revoked" || status.state === "ended" || status.wait?.cause === "bus") return "";
+  if (status.lagEvents === undefined) return unknown;
+  return status.lagEvents > 0 ? `It is ${count(status.lagEvents, "event")} behind. They will not be delivered.` : "";
+}
+
+/**
  * Deletes a subscriber, and the role and webhook that were made for it. Queues stay, because they hold data.
  * @param {Changes} changes
  * @param {Fields} subscriber As DescribeSubscriber returns it.
@@ -139,6 +164,8 @@ export async function putSubscriber(changes, parts, wanted, SubscriberArn) {
 export async function deleteSubscriber(changes, subscriber) {
   const { Name, SubscriberArn } = subscriber;
   const parts = subscriberParts(Name);
+  const unread = changes.isPreview && (await unreadWarning(SubscriberArn));
+  if (unread) changes.warnings.push(unread);
   const local =
     parts.isOwn(subscriber) &&
     (await readLocal(parts).catch((error) => {

@@ -6,8 +6,8 @@ import {
   listFunctions,
   listLogGroups,
   listMqttDestinations,
-  listQueues,
   listStandardQueues,
+  listTargetQueues,
 } from "../api/catalog.js";
 import { listRetainedBuses } from "../api/retained.js";
 import { choice } from "./choice.js";
@@ -23,7 +23,7 @@ const invoke = "events:InvokeApiDestination";
 
 /** @type {Record<Kind, { label: string, mark: RegExp, action?: string | string[], load?: typeof listBuses }>} */
 const kinds = {
-  queue: { label: "Queue", mark: /^arn:[^:]*:sqs:/, action: "sqs:SendMessage", load: listQueues },
+  queue: { label: "Queue", mark: /^arn:[^:]*:sqs:/, action: "sqs:SendMessage", load: listTargetQueues },
   webhook: { label: "Webhook", mark: /:api-destination\//, action: invoke, load: listApiDestinations },
   function: { label: "Function", mark: /^arn:[^:]*:lambda:/, action: "lambda:InvokeFunction", load: listFunctions },
   bus: { label: "Bus", mark: /:event-bus\//, action: "events:PutEvents", load: listBuses },

@@ -24,7 +24,8 @@ const verdicts = {
  * @param {Fields} subscription
  * @returns {[Tone, string]}
  */
-export function verdictOf({ verdict, isReplaying, letterCount }) {
+export function verdictOf({ verdict, isReplaying, letterCount, queue }) {
+  if (queue?.isUnattended) return ["bad", "No consumer"];
   if (verdict === "running" && isReplaying) return ["info", "Reading the past"];
   if (verdict === "letters" && letterCount === 0) return verdicts.gaps;
   return verdicts[verdict] ?? ["bad", sentence(verdict)];
