@@ -108,7 +108,7 @@ static void read_options(char **arguments) {
     if (warmup > events) fail("usage", "the events include those of the warm-up");
     if (batch < 1 || batch > 10 || events < batch) fail("usage", "at least one batch of 1 to 10 events");
     if (!pull) pull = batch;
-    if (pull < 1 || pull > (consumers && protocol == &aws_protocol ? 10 : 999)) fail("usage", "pulls of 1 to 999 events, or to 10 from a queue");
+    if (pull < 1 || pull > (consumers && protocol == &aws_protocol ? 100 : 999)) fail("usage", "pulls of 1 to 999 events, or to 100 from a queue");
     if (one_in < 1 || (one_in > 1 && !past)) fail("usage", "a filter keeps one in at least 1, and only of the past");
     if (past && (backlog || warmup || rate)) fail("usage", "the past has no backlog, warm-up or rate");
 }

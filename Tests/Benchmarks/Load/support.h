@@ -22,7 +22,7 @@ struct setting {
 /* Reads arguments of the form NAME=NUMBER. Both lists end with NULL. */
 void read_settings(char **arguments, const struct setting *);
 
-enum { BUFFER_BYTES = 64 << 10 };
+enum { BUFFER_BYTES = 256 << 10 }; /* a response with 100 messages fits */
 
 /* Bytes that are followed by a NUL. */
 struct buffer {

@@ -1,8 +1,9 @@
-"""A bus whose events go to the queues or webhooks of subscribing accounts: in the same cell, in another one, or on an edge each. Beside NATS.
+"""A bus whose events go to the queues, pull queues or webhooks of subscribing accounts: in the same cell, in another one, or on an edge each. Beside NATS.
 
 saturated: as many events as the consumers take. paced: a fixed rate, for the delay. backlog: that rate without consumers.
 past: the subscribers begin after the last event, and read all. past-filtered: they want one in 100. Both run only when named.
-Webhooks get batches of up to 100, beside pulls of 100. They and the past need a retained bus, and webhooks have no backlog.
+Webhooks get batches of up to 100, beside pulls of 100. The consumers of pull-100 and pull-10 ask pull queues and NATS for 100 or ten events.
+Webhooks, pull queues and the past need a retained bus, and webhooks have no backlog.
 All figures are for a copy, which is one event for one subscriber. They are medians of rounds on fresh servers, in alternating order.
 The peer of a retained bus is one stream with a durable consumer for each subscriber; that of a classic bus has a stream for each.
 With the server `busbar-direct`, the owner's rules send straight to the queues. That shows what the subscribers' buses cost.
@@ -30,6 +31,7 @@ from fan_out_nats import start_nats
 from fan_out_scene import (
     BUSES,
     PLACES,
+    PULL_BATCHES,
     RECEIVERS,
     WEBHOOK_BATCH,
     Layout,
@@ -49,8 +51,8 @@ COLUMNS: list[str] = [
 ]
 # The producers stay at most so many copies ahead of the consumers.
 OUTSTANDING_COPIES: int = 5_000
-# With webhooks, they can always be so many events ahead, so that batches can fill while others are in flight.
-OUTSTANDING_WEBHOOK_EVENTS: int = 10 * WEBHOOK_BATCH
+# With batches of more than ten, they can always be so many batches ahead, so that some can fill while others are in flight.
+OUTSTANDING_LARGE_BATCHES: int = 10
 FILTER_KEEPS_ONE_IN: int = 100
 # No server is that fast. It only bounds the memory of the load generator.
 MOST_COPIES_PER_SECOND: int = 1_000_000
@@ -70,29 +72,25 @@ class Measurement(NamedTuple):
 
     @property
     def name(self) -> str:
-        return f"{self.layout.bus} {self.layout.subscribers} {self.receivers} {self.layout.place}"
-
-    @property
-    def receivers(self) -> str:
-        return "webhooks" if self.layout.has_webhooks else "queues"
+        return f"{self.layout.bus} {self.layout.subscribers} {self.layout.receivers} {self.layout.place}"
 
     @property
     def is_possible(self) -> bool:
         if self.layout.bus == "classic":
-            return not self.layout.has_webhooks and not self.layout.reads_past
+            return self.layout.receivers == "queues" and not self.layout.reads_past
         return not self.layout.has_webhooks or self.load != "backlog"
 
 
 def load_options(measurement: Measurement, scene: Scene, options: argparse.Namespace, seconds: float) -> dict[str, int]:
     layout = measurement.layout
     has_consumers = measurement.load != "backlog" and not scene.webhook_port
-    pull = WEBHOOK_BATCH if layout.has_webhooks else options.batch
+    pull = WEBHOOK_BATCH if layout.has_webhooks else PULL_BATCHES.get(layout.receivers, options.batch)
     shared = {"tls": 1, "consumers": max(32, 2 * layout.subscribers) if has_consumers else 0, "webhook_port": scene.webhook_port, "pull": pull}
     if layout.reads_past:
         return shared | {"past": 1, "events": options.events, "one_in": FILTER_KEEPS_ONE_IN if layout.is_selective else 1}
     is_paced = measurement.load != "saturated"
     rate = max(10, options.rate // layout.subscribers)
-    outstanding = max(OUTSTANDING_WEBHOOK_EVENTS if layout.has_webhooks else 10, OUTSTANDING_COPIES // layout.subscribers)
+    outstanding = max(OUTSTANDING_LARGE_BATCHES * pull if pull > 10 else 10, OUTSTANDING_COPIES // layout.subscribers)
     events = max(10, int(seconds * (rate if is_paced else MOST_COPIES_PER_SECOND // layout.subscribers)))
     warmup = 0
     if layout.has_webhooks:
@@ -113,6 +111,9 @@ def await_quiet(servers: Servers, scene: Scene) -> None:
 
 def await_storage(servers: Servers, scene: Scene, copies: int) -> None:
     """Waits until the queues have these copies, and the servers have written what follows from that."""
+    if scene.count_copies is None:
+        await_quiet(servers, scene)
+        return
     stored = 0
     progress = time.monotonic()
     while stored < copies and time.monotonic() < progress + STALL_SECONDS:
@@ -197,7 +198,7 @@ def report(measurement: Measurement, server: str, rounds: list[Figures], first: 
         print(f"With {server}, the client may be the bottleneck: it used {cores:.2f} cores", file=sys.stderr)
     if as_json:
         setting = {"benchmark": "fan-out", "processor": processor(), "place": measurement.layout.place, "subscribers": measurement.layout.subscribers}
-        setting |= {"bus": measurement.layout.bus, "receivers": measurement.receivers, "load": measurement.load, "server": server}
+        setting |= {"bus": measurement.layout.bus, "receivers": measurement.layout.receivers, "load": measurement.load, "server": server}
         print(json.dumps(setting | {"rates": rates, "rate_ratio": rate_ratio, "ratio": ratio} | medians), flush=True)
         return
     cells = [
@@ -216,7 +217,7 @@ def comparisons(options: argparse.Namespace) -> list[list[Measurement]]:
     found: dict[tuple[str, int, str, str], list[Measurement]] = {}
     for bus, receivers, place in itertools.product(options.buses, options.receivers, options.places):
         for count, load in itertools.product([options.edges] if place == "edges" else options.subscribers, options.loads):
-            layout = Layout(bus, place, count, has_webhooks=receivers == "webhooks", reads_past=load in PAST_LOADS, is_selective=load == "past-filtered")
+            layout = Layout(bus, place, count, receivers, reads_past=load in PAST_LOADS, is_selective=load == "past-filtered")
             if (measurement := Measurement(layout, load)).is_possible:
                 found.setdefault((bus, count, receivers, load), []).append(measurement)
     return list(found.values())
@@ -248,7 +249,7 @@ def read_options() -> argparse.Namespace:
     if options.events <= 0 or options.events % FILTER_KEEPS_ONE_IN:
         parser.error(f"--events must be a positive multiple of {FILTER_KEEPS_ONE_IN}")
     if not comparisons(options):
-        parser.error("webhooks and the past need a retained bus, and webhooks have no backlog")
+        parser.error("webhooks, pull queues and the past need a retained bus, and webhooks have no backlog")
     if "classic" in options.buses and max(*options.subscribers, options.edges) > 300:
         parser.error("a classic bus has at most 300 rules")
     if "retained" in options.buses and "busbar-direct" in options.servers:

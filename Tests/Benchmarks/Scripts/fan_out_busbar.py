@@ -187,7 +187,7 @@ def prepare_subscriber(client: Client, number: int, layout: Layout, webhook_port
         fields["BatchConfiguration"] = {"MaxBatchSize": WEBHOOK_BATCH}
     else:
         action, target = "sqs:SendMessage", f"arn:aws:sqs:{REGION}:{account}:q{number}"
-        client.call("sqs", "CreateQueue", QueueName=f"q{number}")
+        client.call("sqs", "CreateQueue", QueueName=f"q{number}", tags={"busbar:pull": "true"} if layout.has_pull_queues else {})
     client.call("iam", "PutRolePolicy", RoleName=name, PolicyName="subscription", PolicyDocument=policy({"Action": action, "Resource": target}))
     client.connection.close()
     if layout.reads_past:
@@ -272,7 +272,7 @@ def start_busbar(servers: Servers, program: str, layout: Layout) -> Scene:
     servers.load_variables |= {"AWS_ACCOUNT_ID": OWNER, "AWS_REGION": REGION, "PRODUCER": f"{owner.key_id} {owner.secret}"}
     clients = [Client(subscriber, trust) for subscriber in subscribers]
     peer_ports = [node.ports.peers for node in nodes] if layout.sites > 1 else []
-    scene = Scene(subscribers, peer_ports, lambda: sum(node.count_messages() for node in nodes))
+    scene = Scene(subscribers, peer_ports, None if layout.has_pull_queues else lambda: sum(node.count_messages() for node in nodes))
     if layout.bus == "classic":
         share_bus(publisher, accounts)
         servers.load_variables["EVENT_BUS"] = "central"

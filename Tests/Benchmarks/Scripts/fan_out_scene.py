@@ -13,7 +13,9 @@ from end_to_end_servers import Servers
 
 BUSES: list[str] = ["retained", "classic"]
 PLACES: list[str] = ["same-cell", "other-cell", "edges"]
-RECEIVERS: list[str] = ["queues", "webhooks"]
+# The messages that a consumer asks for, by the name of the case.
+PULL_BATCHES: dict[str, int] = {"pull-100": 100, "pull-10": 10}
+RECEIVERS: list[str] = [*PULL_BATCHES, "queues", "webhooks"]
 # Where the load generator serves them. No outgoing connection has this address, so their port stays free.
 WEBHOOK_HOST: str = "127.0.0.2"
 WEBHOOK_BATCH: int = 100
@@ -24,13 +26,21 @@ class Layout(NamedTuple):
     bus: str
     place: str
     subscribers: int
-    has_webhooks: bool = False
+    receivers: str = "queues"
     # Whether the subscribers begin after the last event, and read from the first one.
     reads_past: bool = False
     # Whether they want only the events that the load generator marks as selected.
     is_selective: bool = False
     # Whether the central rules send to the queues, instead of the subscribers' buses.
     is_direct: bool = False
+
+    @property
+    def has_webhooks(self) -> bool:
+        return self.receivers == "webhooks"
+
+    @property
+    def has_pull_queues(self) -> bool:
+        return self.receivers in PULL_BATCHES
 
     def site_of(self, subscriber: int) -> int:
         """The number of the server that hosts a subscriber. The publisher's is 0."""
@@ -66,8 +76,8 @@ class Scene(NamedTuple):
     subscribers: list[Subscriber]
     # The ports at which servers accept each other's connections.
     peer_ports: list[int]
-    # How many copies have reached the subscribers' queues or streams.
-    count_copies: Callable[[], int]
+    # How many copies have reached the subscribers' queues or streams. None for pull queues, which store no copies.
+    count_copies: Callable[[], int] | None
     # Makes the subscribers that read the past, unless they wait for the consumers to ask.
     start_reading: Callable[[], None] = lambda: None
     # 0 if consumers fetch the events.

@@ -27,7 +27,7 @@ def test_the_benchmark_of_fan_out_counts_the_bytes_of_each_copy(workspace, bus, 
         assert backlog["link_bytes"] < 1_000
 
 
-@pytest.mark.parametrize("receivers", ["queues", "webhooks"])
+@pytest.mark.parametrize("receivers", ["pull-100", "pull-10", "queues", "webhooks"])
 def test_the_benchmark_of_fan_out_reads_the_present_and_the_past(workspace, receivers):
     sizes = ["--buses", "retained", "--places", "same-cell", "--subscribers", 2, "--events", 1_000, "--receivers", receivers]
     saturated, past, filtered = measure(workspace, *sizes, "--loads", "saturated", "past", "past-filtered")
@@ -35,3 +35,10 @@ def test_the_benchmark_of_fan_out_reads_the_present_and_the_past(workspace, rece
     assert filtered["scanned_per_second"] == pytest.approx(100 * filtered["copies_per_second"])
     if receivers == "webhooks":
         assert 1 < saturated["events_per_request"] <= 100
+
+
+def test_the_benchmark_of_fan_out_finds_no_copies_of_pull_queues_on_the_disk(workspace):
+    sizes = ["--buses", "retained", "--places", "same-cell", "--subscribers", 10, "--rate", 1_000, "--receivers", "pull-100"]
+    paced, backlog = measure(workspace, *sizes, "--loads", "paced", "backlog")
+    assert 0 < paced["p50_ms"] <= paced["p99_ms"]
+    assert 0 < backlog["disk_bytes"] < 1_200
