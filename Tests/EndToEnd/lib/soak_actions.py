@@ -64,6 +64,12 @@ def pause_subscribers(operator, step):
     retained.pause(operator.load, SECONDS_OF_TRAFFIC, rewinds=step.variant == "rewind")
 
 
+@action("subscriber", "stuck")
+def stick_groups(operator, step):
+    operator.disturb()
+    retained.get_stuck(operator.load)
+
+
 @action("add-twice")
 def add_twice(operator, step):
     """The command must refuse. If it does not, the account has two hosts."""

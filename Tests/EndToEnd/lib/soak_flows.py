@@ -121,6 +121,10 @@ class Flow:
         """Returns only if the event is acknowledged."""
         harness.put(self.client("events"), self.entry(text))
 
+    def process(self, messages):
+        """The messages of a receive that the consumer of its queue finishes. The others return after their visibility timeout."""
+        return messages
+
 
 class Rule(Flow):
     """Straight to a queue, also of another account."""

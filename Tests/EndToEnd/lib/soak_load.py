@@ -73,7 +73,7 @@ class Load:
         for flow in flows:
             flow.create()
             if flow.has_queue:
-                self._drain(flow.destination, flow.sink)
+                self._drain(flow)
             elif flow.collect:
                 self._repeat(f"the reader of {flow.name}", flow.seconds_between, self._collect, flow)
         for flow in flows:
@@ -95,10 +95,11 @@ class Load:
     def end(self):
         self._ended.set()
 
-    def _drain(self, account, queue):
+    def _drain(self, flow):
+        account, queue = flow.destination, flow.sink
         if (account, queue) not in self._queues:
             self._queues.add((account, queue))
-            self._repeat(f"the consumer of {account}/{queue}", 1, self._consume, account, queue)
+            self._repeat(f"the consumer of {account}/{queue}", 1, self._consume, account, queue, flow.process)
 
     def _repeat(self, name, seconds, work, *arguments):
         def loop():
@@ -127,10 +128,10 @@ class Load:
         for body in flow.collect():
             self.ledger.receive((flow.destination, flow.sink), body)
 
-    def _consume(self, account, queue):
+    def _consume(self, account, queue, process):
         sqs, url = self.world.client(account, "sqs"), f"/{account}/{queue}"
         while self.consuming.wait():
-            messages = sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=10, AttributeNames=["SentTimestamp"]).get("Messages", [])
+            messages = process(sqs.receive_message(QueueUrl=url, MaxNumberOfMessages=10, WaitTimeSeconds=10, AttributeNames=["All"]).get("Messages", []))
             for message in messages:
                 self.ledger.receive((account, queue), message["Body"], (message["MessageId"], message["Attributes"]["SentTimestamp"]))
             if messages:

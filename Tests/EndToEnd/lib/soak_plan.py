@@ -16,7 +16,7 @@ KINDS = {
     "rotate": ("root-key", "gossip-key", "access-key", "webhook-secret", "tenant-key"),
     "revoke": ("iam-key", "tenant", "certificate"),
     "suspend": ("nomad",),
-    "subscriber": ("pause", "rewind"),
+    "subscriber": ("pause", "rewind", "stuck"),
     "replace": ("member", "member-data", "edge"),
     "rollout": ("change", "bad", "full-queue", "offline"),
     "maintain": ("hand-over", "restart", "backup"),

@@ -29,6 +29,7 @@ def take_steps(options, operator, done):
     member = soak_plan.MEMBERS[0]
     load.add(soak_flows.all_flows(world))
     soak_retained.add_flows(world, load)
+    soak_retained.add_pull_flows(world, load)
     audit.settle(member)
     began = time.monotonic()
     seconds = 60 * options.minutes if options.minutes else float("inf")
@@ -39,6 +40,7 @@ def take_steps(options, operator, done):
         done.append(step)
         print(f"{time.strftime('%T')} step {len(done)}: {step}")
         soak_actions.perform(operator, step)
+        soak_retained.add_pull_flows(world, load)
         audit.settle(step.member)
     end = time.monotonic() + calm
     while time.monotonic() < end:

@@ -20,7 +20,7 @@ def test_a_few_actions_with_faults_lose_nothing(workspace):
 @pytest.mark.needs("mounts", "networks")
 @pytest.mark.deadline(1_800)
 def test_subscribers_that_pause_rewind_and_move_get_exactly_their_events(workspace):
-    workspace.script("soak.py", "--steps=4", "--seed=1", "--actions=subscriber,move")
+    workspace.script("soak.py", "--steps=5", "--seed=1", "--actions=subscriber,move")
 
 
 @pytest.mark.long
