@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A retained bus has two subscribers: one joins late and reads the past, and the other pauses and rewinds while the first goes
+# A retained bus has two subscribers with pull queues: one joins late and reads the past, and the other pauses and rewinds while the first goes
 # on. Sourced by deploy/run, after common.sh and demonstration.sh.
 
 # Writes the configuration of a node with three accounts into $place, and their profiles.
@@ -51,33 +51,33 @@ publish_order() {
     show_busbar bus publish orders --source shop --detail-type placed "{\"order\":$1}" --profile shop
 }
 
-# receive_orders PROFILE NUMBER...: the next messages of a queue must be these orders, in this order.
+# receive_orders PROFILE NUMBER...: the next messages of the account's pull queue must be these orders, in this order.
 receive_orders() {
     local number message sqs=("$BUSBAR_AWS" --endpoint-url "$endpoint" --profile "$1" sqs)
     for number in "${@:2}"; do
-        message=$("${sqs[@]}" receive-message --queue-url orders.fifo --wait-time-seconds 20 \
+        message=$("${sqs[@]}" receive-message --queue-url "$1.fifo" --wait-time-seconds 20 \
             --query 'Messages[0].[ReceiptHandle,Body]' --output text)
         [[ $message == *'"detail":{"order":'"$number"'}'* ]] || die "$1 did not receive order $number, but: $message"
-        "${sqs[@]}" delete-message --queue-url orders.fifo --receipt-handle="${message%%$'\t'*}"
-        printf '\nThe queue of %s has order %s.\n' "$1" "$number"
+        "${sqs[@]}" delete-message --queue-url "$1.fifo" --receipt-handle="${message%%$'\t'*}"
+        printf '\n$ aws sqs receive-message --queue-url %s.fifo --profile %s\nThe pull queue of %s has order %s.\n' "$1" "$1" "$1" "$number"
     done
 }
 
 show_subscribers() {
     local bus
 
-    say "The account shop creates a bus that keeps its events, and opens it to the accounts billing and shipping"
+    say "The account shop creates a bus that keeps its events, publishes order 1, and shares the bus with billing and shipping"
     show_busbar bus create orders --retention 7d --profile shop
+    publish_order 1
     show_busbar subscription allow orders --account 444455556666 --account 777788889999 --profile shop
     bus=$("$program" bus list --profile shop | awk '$2 == "retained" {print $3}')
 
-    say "Shipping subscribes with a queue, and the shop publishes order 1"
-    show_busbar subscription create shipping --bus "$bus" --queue orders.fifo --profile shipping
-    publish_order 1
+    say "Shipping subscribes from the first event, and pulls it with an ordinary SQS client"
+    show_busbar subscription create shipping --bus "$bus" --from start --ordered --profile shipping
     receive_orders shipping 1
 
-    say "Billing joins late, and reads the past"
-    show_busbar subscription create billing --bus "$bus" --from start --queue orders.fifo --profile billing
+    say "Billing joins later, and reads the same past"
+    show_busbar subscription create billing --bus "$bus" --from start --ordered --profile billing
     receive_orders billing 1
 
     say "Shipping pauses. The shop publishes order 2, and billing goes on"
@@ -91,7 +91,11 @@ show_subscribers() {
     show_busbar subscription resume shipping --profile shipping
     receive_orders shipping 1 2
     show_busbar subscription list --profile shipping
-    say "The bus has stored each order once. Neither team has needed the shop to read the past, or has held up the other"
+
+    say "Billing exports the whole bus as JSON Lines"
+    show_busbar subscription rewind billing --to start --profile billing
+    show_busbar subscription read billing --profile billing
+    say "The bus has stored each order once, and the queues have no copies. Neither team has needed the shop to read the past, or has held up the other"
 }
 
 # demonstrate_subscribers PROGRAM

@@ -1,4 +1,4 @@
-"""The pages on rules, patterns and transformers, and the example of the README, at a development node: `manual_examples.py PROGRAM`."""
+"""The pages on rules, patterns and transformers, at a development node: `manual_examples.py PROGRAM`."""
 
 import contextlib
 import io
@@ -61,12 +61,10 @@ def transformer(template):
     return {"InputTransformer": {"InputPathsMap": paths, "InputTemplate": template}}
 
 
-for page in ("docs/guides/buses-and-rules.md", "README.md"):
-    part(page)
-    blocks = [step for step in pages.steps(pages.read(page)) if not step[0].startswith("deploy/")]
-    for commands, expected in blocks:
-        check(commands.startswith("aws "), commands)
-        pages.check_output(commands, expected, run_aws(commands))
+part("buses and rules")
+for commands, expected in pages.steps(pages.read("docs/guides/buses-and-rules.md")):
+    check(commands.startswith("aws "), commands)
+    pages.check_output(commands, expected, run_aws(commands))
 
 part("patterns")
 guide = pages.read("docs/reference/event-patterns.md")

@@ -35,7 +35,7 @@ def test_the_examples_work_as_written(dev, script):
     dev.script(script, BUSBAR)
 
 
-@pytest.mark.parametrize("name", ["queues", "targets", "expressions", "ordered-rules", "schedules", "subscriptions", "retained-buses", "catalog", "health"])
+@pytest.mark.parametrize("name", ["queues", "targets", "expressions", "ordered-rules", "schedules", "subscriptions", "retained-buses", "pull-queues", "catalog", "health"])
 def test_a_guide_prints_what_it_says(dev, workspace, name):
     guide = pages.read(f"docs/guides/{name}.md")
     setup = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
@@ -44,10 +44,12 @@ def test_a_guide_prints_what_it_says(dev, workspace, name):
         pages.follow([setup, *pages.steps(text)], workspace.folder(), environment)
 
 
-def test_a_subscription_by_hand_prints_what_it_says(dev, workspace):
+@pytest.mark.parametrize("page", ["README.md", "docs/reference/subscription-calls.md"])
+def test_another_page_prints_what_it_says(dev, workspace, page):
+    steps = [step for step in pages.steps(pages.read(page)) if not step[0].startswith("deploy/")]
     setup = (f'eval "$({BUSBAR} env --data {dev.data})"\n', "")
     environment = os.environ | {"PATH": f"{Path(PYTHON).parent}:{os.environ['PATH']}", "no_proxy": "*"}
-    pages.follow([setup, *pages.steps(pages.read("docs/reference/subscription-calls.md"))], workspace.folder(), environment)
+    pages.follow([setup, *steps], workspace.folder(), environment)
 
 
 def test_the_command_reference_is_current(workspace):
