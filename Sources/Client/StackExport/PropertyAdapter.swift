@@ -90,6 +90,7 @@ struct PropertyAdapter {
             return
         }
         point["StartingSequence"] = nil
+        point["PointType"] = "HORIZON"
         properties["PointInTimeConfiguration"] = .object(point)
         let reason: String = "A new bus has other sequence numbers, so the subscriber starts at the oldest event."
         remarks.add(.leftOut, "PointInTimeConfiguration.StartingSequence of the \(title)", reason)

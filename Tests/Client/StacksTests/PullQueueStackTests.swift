@@ -176,9 +176,9 @@ import Testing
         }
         try bench.deploy(template())
         try publish(4)
-        #expect(refusal(starting("'TIMESTAMP','StartingPoint':1")).contains("needs the PointType HORIZON"))
-        try bench.deploy(starting("'HORIZON'"))
-        #expect(try bench.changes(starting("'HORIZON'")) == nil)
+        #expect(refusal(starting("'HORIZON'")).contains("for the PointType SEQUENCE"))
+        try bench.deploy(starting("'SEQUENCE'"))
+        #expect(try bench.changes(starting("'SEQUENCE'")) == nil)
         #expect(try exports.receive("q", as: StackScene.first).count == 2)
 
         let export = try exports.export()

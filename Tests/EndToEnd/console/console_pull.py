@@ -12,7 +12,7 @@ from subscription_scene import command
 
 # A node says so only after 15 minutes without a receive.
 UNATTENDED = """{
-  const real = fetch, mark = (key, value) => key === "isUnattended" || value;
+  const real = fetch, mark = (key, value) => key === "verdict" ? "unattended" : key === "isUnattended" || value;
   window.fetch = async (...call) => {
     const response = await real(...call), text = await response.clone().text();
     return text.includes('"isUnattended"') ? new Response(JSON.stringify(JSON.parse(text, mark)), response) : response;

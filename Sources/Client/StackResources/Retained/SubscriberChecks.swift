@@ -129,8 +129,8 @@ struct SubscriberChecks {
         guard (fields["PointType"] == "TIMESTAMP") == (fields["StartingPoint"] != nil) else {
             return [point.error("StartingPoint is needed for the PointType TIMESTAMP, and only for it")]
         }
-        if let sequence = fields["StartingSequence"]?.integer, sequence < 0 || fields["PointType"] != "HORIZON" {
-            return [point.error("StartingSequence needs the PointType HORIZON, and cannot be negative")]
+        guard (fields["PointType"] == "SEQUENCE") == (fields["StartingSequence"] != nil) else {
+            return [point.error("StartingSequence is needed for the PointType SEQUENCE, and only for it")]
         }
         guard let start = fields["StartingPoint"]?.integer, let end = fields["EndPoint"]?.integer, end <= start else {
             return []

@@ -83,9 +83,9 @@ enum SubscriberSchema {
     ]
 
     private static let point: [PropertyRule] = [
-        PropertyRule("PointType", isRequired: true, allowed: .oneOf(["HORIZON", "TIMESTAMP"])),
+        PropertyRule("PointType", isRequired: true, allowed: .oneOf(["HORIZON", "SEQUENCE", "TIMESTAMP"])),
         PropertyRule("StartingPoint", .integer),
-        PropertyRule("StartingSequence", .integer),
+        PropertyRule("StartingSequence", .integer, allowed: .range(1...Int.max)),
         PropertyRule("EndPoint", .integer),
     ]
 

@@ -55,6 +55,12 @@ async function readLocal({ Name }) {
   return { role, connection, destination };
 }
 
+/** @param {Wanted["start"]} start Any but `latest`. */
+function pointInTime(start) {
+  if (typeof start === "object") return { PointType: "SEQUENCE", StartingSequence: start.sequence };
+  return start === "start" ? { PointType: "HORIZON" } : { PointType: "TIMESTAMP", StartingPoint: start };
+}
+
 /**
  * @param {Changes} changes
  * @param {Parts} parts
@@ -62,10 +68,6 @@ async function readLocal({ Name }) {
  * @param {string} TargetArn
  */
 function create(changes, { name, Name, mark }, { bus, pattern, receiver, letters, start, isOrdered }, TargetArn) {
-  const point =
-    typeof start === "number"
-      ? { PointType: "TIMESTAMP", StartingPoint: start }
-      : { PointType: "HORIZON", ...(typeof start === "object" && { StartingSequence: start.sequence }) };
   return changes.make("eventbridgev2", "CreateSubscriber", {
     Name: name,
     EventBusArn: bus,
@@ -76,7 +78,7 @@ function create(changes, { name, Name, mark }, { bus, pattern, receiver, letters
     ...(!receiver.queue && { BatchConfiguration: { MaxBatchSize: 1 } }),
     ...(pattern && { FilterConfiguration: { Filters: [{ Scope: "DATA", Pattern: pattern }] } }),
     ...(letters && { OnFailureConfiguration: { Arn: ownArn("sqs", letters) } }),
-    ...(start !== "latest" && { StartingPosition: "POINT_IN_TIME", PointInTimeConfiguration: point }),
+    ...(start !== "latest" && { StartingPosition: "POINT_IN_TIME", PointInTimeConfiguration: pointInTime(start) }),
   });
 }
 

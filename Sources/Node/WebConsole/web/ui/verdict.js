@@ -17,6 +17,7 @@ const verdicts = {
   letters: ["warn", "Has letters"],
   gaps: ["warn", "Missed events"],
   broken: ["bad", "Contract broken"],
+  unattended: ["bad", "No consumer"],
   withdrawn: ["bad", "Not allowed"],
 };
 
@@ -24,8 +25,7 @@ const verdicts = {
  * @param {Fields} subscription
  * @returns {[Tone, string]}
  */
-export function verdictOf({ verdict, isReplaying, letterCount, queue }) {
-  if (queue?.isUnattended) return ["bad", "No consumer"];
+export function verdictOf({ verdict, isReplaying, letterCount }) {
   if (verdict === "running" && isReplaying) return ["info", "Reading the past"];
   if (verdict === "letters" && letterCount === 0) return verdicts.gaps;
   return verdicts[verdict] ?? ["bad", sentence(verdict)];
