@@ -108,6 +108,8 @@ interface HealthRecord {
   letters?: { queue: string; count: number; oldest?: number; expires?: number }[];
   discarded?: number;
   brokenFields?: { field: string; was: string; now: string; detailType?: string }[];
+  /** For the owner of a bus: revokes the subscriber that holds its log. */
+  command?: string;
   pendingNotices?: string[];
   /** When the cell of a subscription's bus has reported this. */
   reportedAt?: number;

@@ -164,6 +164,9 @@ const causeCell = ({ failure }) =>
   ];
 
 /** @param {HealthRecord} record */
+const commandCell = ({ command }) => command && h("span", "line", "To free the log, run ", h("code", "", command));
+
+/** @param {HealthRecord} record */
 function waitingCell({ waiting, oldest, former = [] }) {
   const earlier = former.reduce((sum, one) => sum + one.waiting, 0);
   return (
@@ -204,7 +207,7 @@ export function healthTable(records, leading = []) {
     ...leading,
     { title: "Target", cell: route },
     { title: "Health", cell: stateCell },
-    { title: "Last failure", cell: (record) => [causeCell(record), brokenCell(record)] },
+    { title: "Last failure", cell: (record) => [causeCell(record), brokenCell(record), commandCell(record)] },
     ...ifUsed({ title: "Waiting", isNumber: true, cell: waitingCell }),
     ...ifUsed({ title: "Letters", isNumber: true, cell: lettersCell }),
     ...ifUsed({ title: "", cell: eventsCell }),

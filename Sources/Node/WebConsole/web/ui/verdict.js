@@ -25,7 +25,9 @@ const verdicts = {
  * @param {Fields} subscription
  * @returns {[Tone, string]}
  */
-export function verdictOf({ verdict, isReplaying, letterCount }) {
+export function verdictOf({ verdict, isReplaying, letterCount, queue, wait }) {
+  // Its health record is failing too.
+  if (verdict === "failing" && queue?.isUnattended && !wait) return verdicts.unattended;
   if (verdict === "running" && isReplaying) return ["info", "Reading the past"];
   if (verdict === "letters" && letterCount === 0) return verdicts.gaps;
   return verdicts[verdict] ?? ["bad", sentence(verdict)];
