@@ -369,7 +369,7 @@ let testTargets: [Target] = [
     tests(.client, "StackClientTests", ["StackClient", "TestSupport"]),
     tests(.client, "StackTemplatesTests", ["StackTemplates", "TestSupport"]),
     tests(.client, "StacksTests", ["MemoryNode", "StackClient", "TestSupport"]),
-    tests(.services, "SubscribersTests", ["Backups", "RouterTestSupport", "Subscribers"]),
+    tests(.services, "SubscribersTests", ["Backups", "RouterTestSupport", "Subscribers", "TestSupport"]),
     tests(.adapters, "TransportTests", ["TestSupport", "Transport", nio("NIOEmbedded")]),
     tests(.cores, "TypedInputTests", ["TypedInput"]),
     tests(.services, "WebhookSourcesTests", ["NodeSettings", "RouterTestSupport", "SourcesAPI", "TestSupport"]),

@@ -20,6 +20,7 @@ final class RetainedCells {
     /// Keeps which accounts a cell hosts, as its identity file does.
     private final class Keeper: IdentityKeeper {
         var accounts: Set<AccountID>
+        var arrivals: [AccountID: Int] = [:]
         weak var router: EventRouter?
 
         init(_ accounts: Set<AccountID>) { self.accounts = accounts }
@@ -31,7 +32,7 @@ final class RetainedCells {
         }
 
         func add(_ identities: [UInt8], of account: AccountID, completion: @escaping (String?) -> Void) {
-            accounts.insert(account)
+            if accounts.insert(account).inserted { arrivals[account, default: 0] += 1 }
             router?.host(accounts)
             completion(nil)
         }
@@ -47,6 +48,7 @@ final class RetainedCells {
         }
     }
 
+    unowned let world: World
     let owner: AccountID
     let wanderer: AccountID
     private(set) var machines: [Machine] = []
@@ -55,6 +57,7 @@ final class RetainedCells {
     private let count: Int
 
     init(_ world: World, count: Int) {
+        self.world = world
         (self.count, owner, wanderer) = (count, CellPlan.account(count), CellPlan.account(count + 1))
         for cell in 0..<count { add(cell, to: world) }
     }
@@ -63,6 +66,15 @@ final class RetainedCells {
     var accounts: [AccountID] { (0..<count + 2).map(CellPlan.account) }
 
     func accounts(in cell: Int) -> Set<AccountID> { keepers[cell].accounts }
+
+    /// How often an account has arrived in another cell.
+    func moves(of account: AccountID) -> Int { keepers.reduce(0) { $0 + $1.arrivals[account, default: 0] } }
+
+    /// A number that changes with each crash of a cell that may host an account.
+    func lives(of account: AccountID) -> Int {
+        let own: Int? = machines.indices.first { CellPlan.account($0) == account }
+        return own.map { machines[$0].life } ?? machines[0].life + machines[1].life
+    }
 
     private func add(_ cell: Int, to world: World) {
         let covered: [AccountID] = [CellPlan.account(cell)] + (cell < 2 ? [owner, wanderer] : [])

@@ -14,6 +14,8 @@ final class RetainedChecker: Checker {
         let isOrdered: Bool
         let startsInThePast: Bool
         let maySeeSecrets: Bool
+        /// Whether its target is a pull queue.
+        var pulls: Bool = false
     }
 
     struct Event {
@@ -23,7 +25,7 @@ final class RetainedChecker: Checker {
     }
 
     /// Why the events that are published now must not reach a subscriber before the reason ends.
-    enum Stop: Hashable {
+    enum Stop: CaseIterable {
         case paused
         case withdrawn
         case revoked
@@ -60,11 +62,26 @@ final class RetainedChecker: Checker {
     /// The events that the bus has acknowledged, and that no restore has taken away.
     private var durable: Set<Int> = []
     private var subscribers: [Subscriber] = []
+    private(set) var pullQueues: [Int: PullChecker] = [:]
     private var found: [String] = []
     /// The latest refusal of the publisher, until it has a success.
     private var refusal: String?
 
     var fingerprint: UInt64 { UInt64(durable.count) << 32 | UInt64(figures["arrived", default: 0]) }
+
+    var published: Int { events.count }
+
+    func isDurable(_ number: Int) -> Bool { durable.contains(number) }
+
+    func group(of number: Int) -> Int { events[number].group }
+
+    func owed(to index: Int) -> Set<Int> { subscribers[index].owed }
+
+    func isReleased(_ index: Int) -> Bool { subscribers[index].firstOwed == nil }
+
+    func mayGet(_ number: Int, _ index: Int) -> Bool {
+        subscribers[index].wants(events[number]) && !subscribers[index].earlier.contains(number)
+    }
 
     func count(_ figure: String) { figures[figure, default: 0] += 1 }
 
@@ -94,7 +111,9 @@ final class RetainedChecker: Checker {
     /// Returns the number of the subscriber.
     func willSubscribe(_ terms: Terms) -> Int {
         subscribers.append(Subscriber(terms: terms, earlier: terms.startsInThePast ? [] : durable))
-        return subscribers.count - 1
+        let index: Int = subscribers.count - 1
+        if terms.pulls { pullQueues[index] = PullChecker(index, isOrdered: terms.isOrdered, of: self) }
+        return index
     }
 
     func subscribed(_ index: Int) {
@@ -122,12 +141,16 @@ final class RetainedChecker: Checker {
         }
     }
 
-    func stopped(_ index: Int, by stop: Stop) {
+    func stopped(_ index: Int, by stop: Stop, at time: Duration) {
         count("\(stop)")
+        pullQueues[index]?.stopped(by: stop, at: time)
         subscribers[index].stops[stop] = subscribers[index].stops[stop] ?? events.count
     }
 
-    func willEnd(_ stop: Stop, of index: Int) { subscribers[index].stops[stop] = nil }
+    func willEnd(_ stop: Stop, of index: Int) {
+        subscribers[index].stops[stop] = nil
+        pullQueues[index]?.willEnd(stop)
+    }
 
     /// Nothing is owed to a subscriber that is about to be revoked, or that stays paused.
     func release(_ index: Int) { (subscribers[index].firstOwed, subscribers[index].owed) = (nil, []) }
@@ -144,7 +167,9 @@ final class RetainedChecker: Checker {
     func restored(repeatingFor accounts: Set<AccountID>, hasBus: Bool) {
         count("restores")
         for index in subscribers.indices {
-            if accounts.contains(subscribers[index].terms.account) {
+            let hasQueue: Bool = accounts.contains(subscribers[index].terms.account)
+            if hasQueue || hasBus { pullQueues[index]?.restored(hasQueue: hasQueue, hasBus: hasBus) }
+            if hasQueue {
                 subscribers[index].passes += 1
             } else if hasBus {
                 subscribers[index].groups = subscribers[index].groups.mapValues { ($0.sequence, $0.returns - 1) }
@@ -155,22 +180,46 @@ final class RetainedChecker: Checker {
         }
     }
 
-    /// A consumer has received a message, with the transformer `WITH_METADATA`.
-    func saw(_ body: [UInt8], as message: MessageID, by index: Int) {
-        guard subscribers[index].messages.insert(message).inserted else { return }
+    /// Reads a message that a subscriber has got, with the transformer `WITH_METADATA`.
+    func event(in body: [UInt8], at index: Int) -> (number: Int, sequence: UInt64)? {
         let document: JSONObject? = JSONObject(untrusted: body)
         guard let number = document?["Data"]?.object?["detail"]?.object?["number"]?.integer,
             events.indices.contains(number),
             let sequence = document?["SystemMetadata"]?.object?["aws:SequenceNumber"]?.string.flatMap({ UInt64($0) })
-        else { return found.append("subscriber \(index) got \(String(decoding: body, as: UTF8.self))") }
+        else {
+            found.append("subscriber \(index) got \(String(decoding: body, as: UTF8.self))")
+            return nil
+        }
+        return (number, sequence)
+    }
+
+    private func arrived(_ number: Int, at index: Int) {
         count("arrived")
         subscribers[index].owed.remove(number)
-        subscribers[index].undeleted.append(number)
         subscribers[index].arrivals[number, default: 0] += 1
+    }
+
+    /// A consumer has received an event from a pull queue. Its ``PullChecker`` checks repetitions and order.
+    func pulled(_ number: Int, by index: Int) {
+        arrived(number, at: index)
+        report(prohibition(of: number, at: subscribers[index]), of: number, at: index)
+    }
+
+    /// A consumer has received a message from a queue with copies.
+    func saw(_ body: [UInt8], as message: MessageID, by index: Int) {
+        guard subscribers[index].messages.insert(message).inserted,
+            let (number, sequence) = event(in: body, at: index)
+        else { return }
+        arrived(number, at: index)
+        subscribers[index].undeleted.append(number)
         var group: (sequence: UInt64, returns: Int) = subscribers[index].groups[events[number].group] ?? (0, 0)
         group = (sequence, group.returns + (sequence <= group.sequence ? 1 : 0))
         subscribers[index].groups[events[number].group] = group
-        guard let fault = fault(of: number, at: subscribers[index], returns: group.returns) else { return }
+        report(fault(of: number, at: subscribers[index], returns: group.returns), of: number, at: index)
+    }
+
+    private func report(_ fault: String?, of number: Int, at index: Int) {
+        guard let fault else { return }
         found.append("subscriber \(index) of \(subscribers[index].terms.account) got event \(number) \(fault)")
     }
 
@@ -183,12 +232,17 @@ final class RetainedChecker: Checker {
         for group in Set(numbers.map { events[$0].group }) { subscribers[index].groups[group]?.returns -= 1 }
     }
 
-    private func fault(of number: Int, at subscriber: Subscriber, returns: Int) -> String? {
+    private func prohibition(of number: Int, at subscriber: Subscriber) -> String? {
         if !subscriber.wants(events[number]) { return "against its filter or a Deny" }
         if subscriber.earlier.contains(number) { return "from before its start" }
-        for stop in [Stop.paused, .withdrawn, .revoked] where subscriber.stops[stop].map({ number >= $0 }) == true {
+        for stop in Stop.allCases where subscriber.stops[stop].map({ number >= $0 }) == true {
             return "while it was \(stop)"
         }
+        return nil
+    }
+
+    private func fault(of number: Int, at subscriber: Subscriber, returns: Int) -> String? {
+        if let prohibition = prohibition(of: number, at: subscriber) { return prohibition }
         let allowed: Int = subscriber.passes + subscriber.doubts[number, default: 0]
         if subscriber.arrivals[number, default: 0] > allowed { return "too often" }
         return subscriber.terms.isOrdered && returns >= subscriber.passes ? "out of order" : nil
@@ -196,7 +250,7 @@ final class RetainedChecker: Checker {
 
     func violations(at world: World) -> [String] {
         defer { found = [] }
-        return found
+        return found + subscribers.indices.flatMap { pullQueues[$0]?.violations() ?? [] }
     }
 
     func violationsOnceSettled(at world: World) -> [String] {
@@ -205,6 +259,7 @@ final class RetainedChecker: Checker {
             let (count, account): (Int, AccountID) = (subscribers[index].owed.count, subscribers[index].terms.account)
             return "subscriber \(index) of \(account) lacks \(count) events, from event \(first) on"
         }
-        return missing + (refusal.map { ["the publisher is refused without a fault: \($0)"] } ?? [])
+        let pulled: [String] = subscribers.indices.flatMap { pullQueues[$0]?.violationsOnceSettled() ?? [] }
+        return missing + pulled + (refusal.map { ["the publisher is refused without a fault: \($0)"] } ?? [])
     }
 }

@@ -7,7 +7,7 @@ import Router
 import SansIO
 
 /// One account publishes to a retained bus. Subscribers in its cell, in others and on an edge join late, fall behind, pause, rewind,
-/// lose their permission and are revoked, while accounts move and cells are restored.
+/// lose their permission and are revoked, while accounts move and cells are restored. In one variant, most of them have pull queues.
 final class RetainedWorkload: Workload {
     static let groups: Int = 4
     private static let kinds: Int = 3
@@ -23,6 +23,7 @@ final class RetainedWorkload: Workload {
     let checker: RetainedChecker = RetainedChecker()
     private unowned let world: World
     private let cells: RetainedCells
+    private let hasPullQueues: Bool
     private var generator: SeededGenerator
     private var bus: String = ""
     private var subscribers: [SimulatedSubscriber] = []
@@ -34,9 +35,10 @@ final class RetainedWorkload: Workload {
     private var withdrawn: AccountID?
     private var (isPolicyCurrent, isPuttingPolicy): (Bool, Bool) = (false, false)
 
-    init(_ world: World, cells count: Int) {
+    init(_ world: World, cells count: Int, hasPullQueues: Bool = false) {
         precondition(count >= 3, "the workload needs two cells and an edge")
         self.world = world
+        self.hasPullQueues = hasPullQueues
         cells = RetainedCells(world, count: count)
         generator = world.generator(for: "retained bus")
     }
@@ -91,7 +93,8 @@ final class RetainedWorkload: Workload {
             kind: generator.chance(0.5) ? nil : generator.below(Self.kinds),
             isOrdered: generator.chance(0.5),
             startsInThePast: generator.chance(0.5),
-            maySeeSecrets: maySeeSecrets(account)
+            maySeeSecrets: maySeeSecrets(account),
+            pulls: hasPullQueues && generator.chance(0.85)
         )
         subscribers.append(SimulatedSubscriber(terms, bus: bus, cells, checker, seed: generator.next()))
     }
@@ -121,7 +124,8 @@ final class RetainedWorkload: Workload {
 
     private func publish() {
         var numbers: [Int] = []
-        let entries: [JSONValue] = (0...generator.below(4)).map { _ in
+        let most: Int = hasPullQueues && generator.chance(0.02) ? 40 : 4
+        let entries: [JSONValue] = (0...generator.below(most)).map { _ in
             let event: RetainedChecker.Event = RetainedChecker.Event(
                 kind: generator.below(Self.kinds),
                 group: generator.below(Self.groups),
@@ -218,6 +222,12 @@ extension Scenario {
         let workload: RetainedWorkload = RetainedWorkload(world, cells: nodes)
         return Scenario(workload: workload, checkers: [workload.checker])
     }
+
+    /// The same, but most subscribers have pull queues, whose consumers are slow, crash, stay away and get stuck.
+    public static func pullQueues(in world: World, nodes: Int) -> Scenario {
+        let workload = RetainedWorkload(world, cells: nodes, hasPullQueues: true)
+        return Scenario(workload: workload, checkers: [workload.checker])
+    }
 }
 
 extension SimulationOptions {
@@ -227,6 +237,15 @@ extension SimulationOptions {
     {
         var options: SimulationOptions = SimulationOptions(seed: seed, nodes: nodes, duration: duration, faults: faults)
         (options.storm, options.settling) = (.seconds(600), .seconds(180))
+        return options
+    }
+
+    /// The options of ``Scenario/pullQueues(in:nodes:)``. A group stays stuck far into a calm, and is consumed in its last 80 seconds.
+    public static func pullQueues(seed: UInt64, nodes: Int, duration: Duration, faults: [FaultKind])
+        -> SimulationOptions
+    {
+        var options: SimulationOptions = .retainedBus(seed: seed, nodes: nodes, duration: duration, faults: faults)
+        options.settling = .seconds(2 * PullConsumers.stuckTicks + 80)
         return options
     }
 }

@@ -25,6 +25,7 @@ final class SimulatedSubscriber {
     private let index: Int
     private let queue: QueueKey
     private var generator: SeededGenerator
+    private var pullConsumers: PullConsumers?
     private var arn: SubscriberARN?
     private var change: Change? = .createQueue
     private var (isCalling, isConsuming, isPaused, hasEnded): (Bool, Bool, Bool, Bool) = (false, false, false, false)
@@ -38,18 +39,23 @@ final class SimulatedSubscriber {
         let name: String = "s\(index)\(terms.isOrdered ? ".fifo" : "")"
         queue = QueueKey(region: CellPlan.region, account: terms.account, name: name)
         generator = SeededGenerator(seed: seed)
+        guard let pull = checker.pullQueues[index] else { return }
+        pullConsumers = PullConsumers(of: queue, cells, pull, seed: generator.next())
     }
 
     var isSettled: Bool { change == nil }
     var isBeingRevoked: Bool { change == .revoke }
 
-    func isWithdrawn() { checker.stopped(index, by: .withdrawn) }
+    func isWithdrawn() { checker.stopped(index, by: .withdrawn, at: cells.world.elapsed) }
 
     func willBeAllowed() { checker.willEnd(.withdrawn, of: index) }
 
     func tick(isActive: Bool, mayChange: Bool, mayBeRevoked: Bool) {
         absence = isActive ? max(absence - 1, generator.chance(0.005) ? generator.below(100) : 0) : 0
-        if absence == 0, arn != nil { consume() }
+        if arn != nil {
+            pullConsumers?.tick(isActive: isActive)
+            if absence == 0, !terms.pulls { consume() }
+        }
         guard mayChange, !isCalling else { return }
         if change == nil, !hasEnded { change = draw(isActive: isActive, mayBeRevoked: mayBeRevoked) }
         guard let change else { return }
@@ -86,9 +92,9 @@ final class SimulatedSubscriber {
         switch change {
         case .createQueue:
             let attributes: JSONValue = .object(terms.isOrdered ? ["FifoQueue": "true"] : [:])
-            call("sqs:CreateQueue", ["QueueName": .string(queue.name), "Attributes": attributes], by: terms.account) {
-                _ in
-            }
+            var input: JSONObject = ["QueueName": .string(queue.name), "Attributes": attributes]
+            if terms.pulls { input["tags"] = .object(["busbar:pull": "true"]) }
+            call("sqs:CreateQueue", input, by: terms.account) { _ in }
         case .subscribe:
             call("eventbridgev2:CreateSubscriber", definition, by: terms.account) { [self] output in
                 arn = output["SubscriberArn"]?.string.flatMap { SubscriberARN($0) }
@@ -99,14 +105,14 @@ final class SimulatedSubscriber {
             let input: JSONObject = ["SubscriberArn": name, "State": change == .pause ? "STOPPED" : "RUNNING"]
             call("eventbridgev2:UpdateSubscriber", input, by: terms.account) { [self] _ in
                 isPaused = change == .pause
-                if isPaused { checker.stopped(index, by: .paused) }
+                if isPaused { checker.stopped(index, by: .paused, at: cells.world.elapsed) }
             }
         case .rewind: rewind(completion: completion)
         case .revoke:
             hasEnded = true
             checker.release(index)
             call("eventbridgev2:RevokeResource", ["Arn": name], by: cells.owner) { [self] _ in
-                checker.stopped(index, by: .revoked)
+                checker.stopped(index, by: .revoked, at: cells.world.elapsed)
             }
         }
     }
@@ -114,12 +120,14 @@ final class SimulatedSubscriber {
     private func rewind(completion: @escaping (Bool) -> Void) {
         guard let arn, cells.home(of: terms.account) != nil else { return completion(false) }
         let succeed: () -> Void = checker.willRewind(index)
+        let endPull: ((Bool) -> Void)? = checker.pullQueues[index]?.willRewind()
         cells.perform(for: terms.account) { parts, end in
             parts.subscribers.rewind(arn, to: .horizon) { result in
                 if case .success = result { end(true) } else { end(false) }
             }
         } completion: { (hasSucceeded: Bool?) in
             if hasSucceeded == true { succeed() }
+            endPull?(hasSucceeded == true)
             // Each attempt may repeat the events, so a failed one is not made again.
             completion(true)
         }

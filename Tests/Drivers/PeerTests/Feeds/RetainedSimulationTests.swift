@@ -54,7 +54,7 @@ struct RetainedSimulationTests {
         #expect(checker.violationsOnceSettled(at: world).joined().contains("lacks 1 events"))
         #expect(faults(ofArrival: first).hasSuffix("out of order"))
         #expect(faults(ofArrival: second).hasSuffix("too often"))
-        checker.stopped(0, by: .revoked)
+        checker.stopped(0, by: .revoked, at: .zero)
         #expect(faults(ofArrival: publish()).hasSuffix("revoked"))
     }
 }
