@@ -83,6 +83,9 @@ package struct PullQueue {
     /// Lets the waiting consumers ask the view again.
     package func wakeConsumers() { if !state.isRemoved { driver.wakeConsumers(of: state) } }
 
+    /// Lets the receipts of the cell from which the queue has moved name a message that is no row.
+    package func translate(_ former: MessageKey, to key: MessageKey) { driver.translate(former, to: key, in: state) }
+
     /// Frees the queue for another subscriber.
     package func unbind() {
         pull.view = nil

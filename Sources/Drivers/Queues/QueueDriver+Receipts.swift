@@ -17,6 +17,8 @@ extension QueueDriver {
     package func messageKey(_ key: MessageKey, receivedFrom number: UInt64, in queue: Queue) -> MessageKey? {
         if number == queue.number { return key }
         guard queue.formerNumbers.contains(number) else { return nil }
+        // A view adds its translations when it is made.
+        _ = queues[queue.key].flatMap(view(of:))
         let translated = number == queue.formerNumbers.last ? queues[queue.key]?.movedKeys[key] : nil
         // The queue's number is a sequence of the store, so no message has it.
         return translated ?? MessageKey(major: queue.number, minor: 0)
@@ -35,12 +37,16 @@ extension QueueDriver {
         // A delivery's message has the sequence of its event, so one that has waited in this cell would go ahead of a FIFO queue.
         let isFIFO = state?.queue.attributes.isFIFO == true
         message.key = isFIFO ? MessageKey(major: 0, minor: sequence) : MessageKey(major: sequence, minor: 0)
-        guard let state, message.firstReceivedAt != nil, state.movedKeys.count < limits.inFlightPerQueue else { return }
+        if let state, message.firstReceivedAt != nil { translate(former, to: message.key, in: state) }
+    }
+
+    func translate(_ former: MessageKey, to key: MessageKey, in state: QueueState) {
+        guard state.movedKeys.count < limits.inFlightPerQueue else { return }
         if state.movedKeys.isEmpty {
             _ = clock.schedule(after: Self.receiptLifetime, for: .account(state.queue.key.account)) { [weak state] in
                 state?.movedKeys = [:]
             }
         }
-        state.movedKeys[former] = message.key
+        state.movedKeys[former] = key
     }
 }

@@ -68,11 +68,8 @@ final class PositionRows: DurableService {
     func export(_ stage: ExportStage, in move: MoveContext) -> [ExportStep] {
         guard stage == .prerequisites else { return [] }
         return ExportStep.batches(of: current(move.account)) { [name, format] items in
-            let rows: [MoveEntry] = items.map { subscriber, progress in
-                // Received messages have become rows. Receipts without their events have keys of this store, and stay here.
-                var progress: Progress = progress
-                progress.receipts = []
-                return MoveEntry(key: Self.key(of: subscriber), value: progress.bytes(isPulled: false))
+            let rows: [MoveEntry] = items.map {
+                MoveEntry(key: Self.key(of: $0.subscriber), value: $0.progress.bytes(isPulled: false))
             }
             return ExportStep.pieces(of: rows) { .service(name: name, format: format, $0) }
         }
@@ -81,11 +78,13 @@ final class PositionRows: DurableService {
     func adopt(_ piece: MovePiece, in move: MoveContext, completion: @escaping MoveCompletion<Void>) {
         var changes: [ConfigurationChange] = []
         for row in piece.rows {
-            guard Self.isKey(row.key, of: move.account), let progress = Progress(bytes: row.value) else {
+            guard Self.isKey(row.key, of: move.account), var progress = Progress(bytes: row.value) else {
                 return completion(.failure(.unreadable(row.key)))
             }
+            // Received messages have become rows, unless their events could not be read again after a crash.
+            progress.receipts = progress.receipts.map { $0.moved(later: move.clockOffset, ref: store.nextSequence) }
             found[row.key] = progress
-            changes.append(Self.change(key: row.key, to: row.value))
+            changes.append(Self.change(key: row.key, to: progress.bytes(isPulled: false)))
         }
         store.configure(changes) { completion($0.mapError(MoveFault.init)) }
     }

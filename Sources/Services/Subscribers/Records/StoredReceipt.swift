@@ -18,6 +18,8 @@ struct StoredReceipt: Equatable {
     /// The key of the target's revision, which is the second half of the messages' keys.
     let target: UInt64
     private var runs: [Run] = []
+    /// The keys that the messages had in the cell from which their account has moved. They are not stored.
+    private(set) var formerKeys: [MessageKey] = []
 
     init(time: Timestamp, hiddenUntil: Timestamp, target: UInt64) {
         self.time = time
@@ -37,6 +39,16 @@ struct StoredReceipt: Equatable {
         } else {
             runs.append(Run(sequence: sequence, ref: ref, count: 1))
         }
+    }
+
+    /// The receipt in the cell to which its account moves, with keys of that store.
+    func moved(later offset: Duration, ref: () -> UInt64) -> StoredReceipt {
+        var moved = StoredReceipt(time: time + offset, hiddenUntil: hiddenUntil + offset, target: 0)
+        for (key, sequence) in messages {
+            moved.add(sequence, ref: ref())
+            moved.formerKeys.append(key)
+        }
+        return moved
     }
 
     /// The time, the timeout and the target, and then for each run its count and its differences from the run before.

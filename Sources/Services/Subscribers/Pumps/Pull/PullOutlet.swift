@@ -55,6 +55,11 @@ final class PullOutlet {
         filler = WindowFiller(queue, reader: reader, revisions: revisions, received: received, letters: letters)
         mover = RowMover(queue, reader: reader, filler: filler, received: received, locks: locks)
         reader.position.received = received
+        for receipt in reader.position.window.progress.receipts {
+            for (former, message) in zip(receipt.formerKeys, receipt.messages) where received[message.key] != nil {
+                queue.translate(former, to: message.key)
+            }
+        }
     }
 
     var heldBytes: Int { filler.ahead.bytes + received.bytes }
