@@ -3,6 +3,7 @@ import Backups
 import EventModel
 import IAM
 import SansIO
+import ServiceKit
 import StorePorts
 
 /// A user or a role keeps its latest policies, and gets back the Denies that protected the restored data from it.
