@@ -36,6 +36,8 @@ struct SimulateCommand: AsyncParsableCommand {
         case targets
         /// Subscribers of a retained bus pause, rewind, move and are revoked, in several cells and on an edge.
         case retained
+        /// Like `retained`, with pull queues whose consumers are slow, crash, stay away and get stuck.
+        case pull
         /// An operator changes, loses and recovers cells and edges over years.
         case trust
     }
@@ -47,7 +49,7 @@ struct SimulateCommand: AsyncParsableCommand {
             members replicate the log of one cell). With quorum, one cell grows and shrinks, and must commit whenever a majority \
             is connected. With gateways, calls are relayed to cells, one of which lies. \
             With targets, rules deliver to queues and functions of other cells. With retained, subscribers in several cells \
-            read a retained bus. With trust, an operator enrolls, revokes, \
+            read a retained bus, and with pull they do so through pull queues. With trust, an operator enrolls, revokes, \
             rotates, backs up and recovers cells and edges over years.
             """
     )
@@ -143,10 +145,11 @@ struct SimulateCommand: AsyncParsableCommand {
         if workload == .cell { options = .cell(seed: seed, duration: duration, faults: kinds) }
         if workload == .quorum { options = .quorum(seed: seed, duration: duration, faults: kinds) }
         if workload == .retained { options = .retainedBus(seed: seed, nodes: nodes, duration: duration, faults: kinds) }
+        if workload == .pull { options = .pullQueues(seed: seed, nodes: nodes, duration: duration, faults: kinds) }
         print("workload \(workload.rawValue), \(workload == .trust ? TrustRun.summary(of: options) : options.summary)")
         let report = simulate(options)
         print("faults: \(report.faultLine)")
-        if workload == .retained { print(Self.counts(of: report)) }
+        if workload == .retained || workload == .pull { print(Self.counts(of: report)) }
         for violation in report.violations { print("violation \(violation)") }
         print("unseed \(Hexadecimal.text(report.unseed))")
         if twice {
@@ -179,6 +182,7 @@ struct SimulateCommand: AsyncParsableCommand {
             case .gateways: Scenario.gateways(in: world)
             case .targets: Scenario.remoteTargets(in: world, nodes: options.nodes)
             case .retained: Scenario.retainedBus(in: world, nodes: options.nodes)
+            case .pull: Scenario.pullQueues(in: world, nodes: options.nodes)
             case .tunnels: Scenario.forwarding(in: world, cells: options.nodes, isGossiping: true, hasTunnels: true)
             case .cell: Scenario.cell(faults: options.faults)
             case .quorum: Scenario.quorum(faults: options.faults)
