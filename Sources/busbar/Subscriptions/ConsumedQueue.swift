@@ -2,6 +2,7 @@ import EventModel
 import SansIO
 import StackCalls
 import StackClient
+import TextFiles
 
 /// The calls with which `subscription read` consumes a queue. Each is repeated through a restart or a failover.
 struct ConsumedQueue {

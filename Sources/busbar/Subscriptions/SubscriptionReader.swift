@@ -4,6 +4,7 @@ import EventModel
 import Glibc
 import StackCalls
 import Synchronization
+import TextFiles
 
 /// Moves the events of a subscription from its queue to standard output. At most one batch is written and not yet deleted.
 struct SubscriptionReader {

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import TextFiles
 
 /// A regular file of JSON Lines that is open for writing.
 struct LineFile {

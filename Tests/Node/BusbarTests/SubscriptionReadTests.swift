@@ -2,6 +2,7 @@ import EventModel
 import Foundation
 import SansIO
 import Testing
+import TextFiles
 
 @testable import busbar
 

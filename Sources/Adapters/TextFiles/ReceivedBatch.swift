@@ -1,16 +1,16 @@
 import EventModel
 
 /// The messages of one ReceiveMessage, read from its response without a tree.
-struct ReceivedBatch {
+package struct ReceivedBatch: Sendable {
     /// The bodies as JSON Lines.
-    private(set) var lines: [UInt8] = []
-    private(set) var receipts: [String] = []
+    package private(set) var lines: [UInt8] = []
+    package private(set) var receipts: [String] = []
     /// The lowest and the highest `SequenceNumber`. A message without one counts as 0.
-    private(set) var sequences: ClosedRange<Int>?
+    package private(set) var sequences: ClosedRange<Int>?
 
-    var count: Int { receipts.count }
+    package var count: Int { receipts.count }
 
-    init(response: [UInt8]) throws(JSONError) {
+    package init(response: [UInt8]) throws(JSONError) {
         lines.reserveCapacity(response.count)
         var reader = JSONReader(response)
         guard try reader.next().kind == .objectStart else { throw JSONError(.unexpectedCharacter, at: 0) }

@@ -1,14 +1,14 @@
 import EventModel
 
 /// One line of JSON Lines.
-enum JSONLine {
-    static let end: UInt8 = 0x0A
+package enum JSONLine {
+    package static let end: UInt8 = 0x0A
 
     /// The last token of a torn line is at most a part of an escape such as `\u00e9`, of a character or of `false`.
     private static let longestTornToken: Int = 6
 
     /// Appends JSON as it is, without the white space that would break the line, and any other text as a JSON string.
-    static func append(_ text: [UInt8], to lines: inout [UInt8]) {
+    package static func append(_ text: [UInt8], to lines: inout [UInt8]) {
         if JSONCompaction.isCompactObject(text) {
             lines.append(contentsOf: text)
         } else {
@@ -22,7 +22,7 @@ enum JSONLine {
     }
 
     /// Whether this is the beginning of an object, an array or a string. After a power failure, zeros can stand for its end.
-    static func isTorn(_ line: [UInt8]) -> Bool {
+    package static func isTorn(_ line: [UInt8]) -> Bool {
         guard let last = line.lastIndex(where: { $0 != 0 }) else { return !line.isEmpty }
         guard #"{[""#.utf8.contains(line[0]) else { return false }
         var reader = JSONReader(Array(line[...last]), maximumDepth: .max)
