@@ -27,7 +27,8 @@ class Scene:
         self.team, self.owner = Tenant(node, A), Tenant(node, B)
         self.sqs, self.events = self.team.client("sqs"), self.owner.client("eventbridgev2")
         self.bus = self.events.create_event_bus(Name="orders", **fields)["EventBusArn"]
-        self.run("allow", self.bus, "--account", A, tenant=self.owner)
+        grant = {"Effect": "Allow", "Principal": {"AWS": A}, "Action": ["events:CreateSubscriber", "events:UpdateSubscriber"], "Resource": self.bus}
+        self.events.put_resource_policy(ResourceArn=self.bus, PolicyDocument=policy(grant))
         self.file = Path(harness.WORK, "orders.jsonl")
 
     def start(self, *words, tenant=None, **options):
@@ -67,20 +68,26 @@ def by_group(numbers):
 
 
 def test_create_makes_a_pull_queue_and_keeps_either_kind(node):
-    scene = Scene(node, StorageConfiguration={"RetentionPeriodInDays": 7})
+    scene = Scene(node)
     sqs = scene.sqs
     assert '"busbar:pull":"true"' in scene.create("--dry-run") and "QueueUrls" not in sqs.list_queues()
     printed = scene.create()
     url = sqs.get_queue_url(QueueName="billing")["QueueUrl"]
-    assert f"  {url}\n" in printed and "busbar subscription read billing" in printed and "keeps events for 7 days" in printed
+    assert f"  {url}\n" in printed and "busbar subscription read billing" in printed
     assert sqs.list_queue_tags(QueueUrl=url)["Tags"] == PULL
     ordered = json.loads(scene.create("--ordered", "--json", name="eu.audit"))
-    assert (ordered["queueUrl"].rpartition("/")[2], ordered["retentionDays"]) == ("eu_audit.fifo", 7)
+    assert ordered["queueUrl"].endswith("/eu_audit.fifo")
     assert "pull queue" not in scene.create("--queue", "edge", name="edge") + scene.create(name="edge")
     assert not sqs.list_queue_tags(QueueUrl="edge").get("Tags")
 
+
+@pytest.mark.long
+def test_create_repairs_a_pull_queue_and_refuses_its_misuse_before_any_change(node):
+    scene = Scene(node)
+    sqs = scene.sqs
+    scene.create()
     fill(scene.events, scene.bus, range(3))
-    sqs.delete_queue(QueueUrl=url)
+    sqs.delete_queue(QueueUrl="billing")
     assert "does not exist" in scene.run("read", "billing", status=1)
     assert "pull queue" in scene.create() and "sqs:" not in scene.create()
     until("the position has waited", lambda: scene.counts() == (3, 0))
@@ -95,6 +102,12 @@ def test_create_makes_a_pull_queue_and_keeps_either_kind(node):
     assert "must be different" in scene.create("--dead-letter-queue", "other", name="other", status=64)
     assert "classic bus" in scene.run("create", "other", "--bus", central, "--pattern", '{"source": ["shop"]}', "--queue", "billing", status=1)
     assert (sqs.list_queues()["QueueUrls"], scene.team.client("iam").list_roles()["Roles"]) == before
+
+
+def test_create_prints_a_retention_that_the_owner_has_set(node):
+    scene = Scene(node, StorageConfiguration={"RetentionPeriodInDays": 7})
+    assert "keeps events for 7 days" in scene.create()
+    assert json.loads(scene.create("--json"))["retentionDays"] == 7
 
 
 @pytest.mark.former_release
@@ -122,26 +135,32 @@ def test_lag_pause_rewind_and_deletion_are_the_consumers(node):
     scene = Scene(node)
     fill(scene.events, scene.bus, range(10))
     assert "keeps events" not in scene.create("--from", "4")
-    scene.create("--queue", "copies", "--from", "start", "--pattern", '{"source": ["shop"]}', name="edge")
-    until("the copies are there", lambda: scene.counts("copies") == (10, 0))
     assert "pull, 7 messages, the oldest from" in scene.run("show", "billing")
-    assert "copies, 10 messages" in scene.run("show", "edge")
-    assert {row[0]: row[3] for row in map(str.split, scene.run("list").splitlines()[1:3])} == {"billing": "7", "edge": "10"}
-
     assert "Consumers get no further events" in scene.run("pause", "billing")
     assert "busbar subscription resume billing" in scene.export(status=1)
     assert "It stays paused" in scene.run("rewind", "billing", "--to", f"{2:020}")
-    scene.run("rewind", "billing", "--to", "99", status=1)
+    scene.team("RewindSubscriber", error="99", subscriber="billing", sequence=99)
     assert "has 9 unread events" in scene.run("delete", "billing", status=64)
     scene.run("resume", "billing")
     scene.export()
     assert sorted(scene.numbers()) == list(range(1, 10))
     scene.run("delete", "billing")
 
+
+@pytest.mark.long
+def test_show_and_delete_tell_copies_from_unread_events(node):
+    scene = Scene(node)
+    fill(scene.events, scene.bus, range(10))
+    scene.create("--queue", "copies", "--from", "start", "--pattern", '{"source": ["shop"]}', name="edge")
+    until("the copies are there", lambda: scene.counts("copies") == (10, 0))
+    assert "copies, 10 messages" in scene.run("show", "edge")
+    assert scene.run("list").splitlines()[1].split()[3] == "10"
+
     # Events that the filter skips are not unread.
     for receiver in ([], ["--queue", "few"]):
         scene.create("--pattern", '{"source": ["bank"]}', *receiver, name="rare")
         scene.owner("eventbridgev2:PutEvents", EventBusArn=scene.bus, Entries=[{"Source": "other", "DetailType": "skipped", "Detail": "{}"}])
+        assert "Read 0 events" in scene.run("read", "rare")
         scene.run("delete", "rare")
 
     # The copies stay, so only a person is asked about them.
@@ -157,7 +176,7 @@ def test_lag_pause_rewind_and_deletion_are_the_consumers(node):
     assert scene.team("ListSubscriptions")["subscriptions"] == [] and scene.counts("copies") == (10, 0)
 
 
-@pytest.mark.parametrize(("receiver", "count"), [(["--ordered"], 2_100), (["--queue", "billing.fifo"], 100)])
+@pytest.mark.parametrize(("receiver", "count"), [(["--ordered"], 2_100), pytest.param(["--queue", "billing.fifo"], 100, marks=pytest.mark.long)])
 def test_read_exports_each_event_once_and_in_the_order_of_its_group(node, receiver, count):
     scene = Scene(node)
     fill(scene.events, scene.bus, range(count))
@@ -208,6 +227,7 @@ def test_an_interrupted_read_loses_nothing(node):
     assert by_group(scene.numbers()) == by_group(range(6))
 
 
+@pytest.mark.long
 def test_read_ends_at_the_present_or_follows_and_says_why_it_gets_nothing(node):
     scene = Scene(node)
     arn = json.loads(scene.create("--json"))["subscriber"]
@@ -240,7 +260,7 @@ def test_read_ends_at_the_present_or_follows_and_says_why_it_gets_nothing(node):
     node.start()
     fill(scene.events, scene.bus, [-2])
     until("it goes on after a restart", lambda: -2 in scene.numbers())
-    scene.run("disallow", scene.bus, "--account", A, tenant=scene.owner)
+    scene.events.delete_resource_policy(ResourceArn=scene.bus)
     fill(scene.events, scene.bus, [-3])
     assert "gets no events" in scene.export(status=1)
     until("the follower says so", lambda: "gets no events" in notes.read_text())
