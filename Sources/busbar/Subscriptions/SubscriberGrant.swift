@@ -1,5 +1,6 @@
 import AccessReview
 import EventModel
+import RetainedModel
 import SansIO
 import StackCalls
 
@@ -95,9 +96,10 @@ struct SubscriberGrant {
         }
         let scope: String =
             edit.limits(of: holder, in: edit.after).summary.map { ". It gets \($0). It subscribes with:" } ?? ", with:"
+        let receiver: String = bus is RetainedBusARN ? "" : " --pattern JSON --queue QUEUE"
         var lines: [String] = [
             "\(holder.subject) \(edit.changed.contains(holder) ? "can now" : "can already") subscribe\(scope)",
-            "  busbar subscription create NAME --bus \(bus.identifier) --pattern JSON --queue QUEUE",
+            "  busbar subscription create NAME --bus \(bus.identifier)\(receiver)",
         ]
         let excluded: [String] = edit.list(.exclusions).members(in: edit.after)
         if holder.kind == .organization, !excluded.isEmpty {
