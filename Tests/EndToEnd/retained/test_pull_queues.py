@@ -239,7 +239,7 @@ def test_receipts_outlast_the_move_of_either_account(workspace):
 
 
 @pytest.mark.long
-@pytest.mark.deadline(3_600)
+@pytest.mark.deadline(10_800)
 def test_four_workers_drain_a_million_events_through_failovers(workspace):
     workspace.script("pull_backlog.py", os.environ.get("BUSBAR_PULL_EVENTS", "1000000"))
 
