@@ -16,7 +16,12 @@ import Testing
 
 /// What a subscriber's account and the owner of its bus hear when nobody reads.
 @Suite struct AbsentConsumerTests {
+    private final class Seen {
+        var ids: Set<String> = []
+    }
+
     private let scene: SubscriberScene
+    private let seen = Seen()
     private var health: HealthMonitor { scene.node.parts.health }
 
     init() throws {
@@ -35,9 +40,13 @@ import Testing
         return try scene.subscribe(to: key.description)
     }
 
+    private func notices() throws -> [String] { try notices(of: RouterScene.b).map(\.type) }
+
+    /// The new ones. A crash can make a received message visible again, while a repeated notice would have another ID.
     private func notices(of account: AccountID) throws -> [(type: String, detail: JSONObject)] {
-        try scene.node.bodies("notices", of: account).map {
-            let event = try JSONValue(parsing: $0).object
+        try scene.node.bodies("notices", of: account).compactMap { body -> (type: String, detail: JSONObject)? in
+            let event = try JSONValue(parsing: body).object
+            guard seen.ids.insert(event?["id"]?.string ?? "").inserted else { return nil }
             return (event?["detail-type"]?.string ?? "", event?["detail"]?.object ?? [:])
         }
     }
@@ -72,11 +81,11 @@ import Testing
                 scene.wait(60)
             }
         }
-        #expect(try scene.notices() == [])
+        #expect(try notices() == [])
         _ = scene.numbers()
         #expect(health.status(ofSubscriber: arn) == nil)
         scene.wait(70)
-        #expect(try scene.notices() == ["Target Recovered"] && health.subscriberProblems.unattended == 0)
+        #expect(try notices() == ["Target Recovered"] && health.subscriberProblems.unattended == 0)
         #expect(try notices(of: RouterScene.a).isEmpty)
     }
 
@@ -84,29 +93,29 @@ import Testing
         let arn = try subscribe(isPull: isPull)
         try scene.publish(5)
         scene.wait(18 * 60)
-        #expect(try scene.notices() == ["Target Failing"])
+        #expect(try notices() == ["Target Failing"])
         scene.node.restart()
         try scene.allow(false)
         scene.wait(180)
         try scene.allow(true)
         scene.wait(300)
-        #expect(try scene.notices() == [] && health.status(ofSubscriber: arn)?.state == .failing)
+        #expect(try notices() == [] && health.status(ofSubscriber: arn)?.state == .failing)
     }
 
     @Test(arguments: [false, true]) func aPauseEndsAnAbsenceWithoutANotice(isPull: Bool) throws {
         let arn = try subscribe(isPull: isPull)
         try scene.publish(5)
         scene.wait(18 * 60)
-        #expect(try scene.notices() == ["Target Failing"])
+        #expect(try notices() == ["Target Failing"])
         try scene.update(arn) { $0.isRunning = false }
         scene.wait(20 * 60)
-        #expect(try scene.notices() == [] && health.status(ofSubscriber: arn) == nil)
+        #expect(try notices() == [] && health.status(ofSubscriber: arn) == nil)
     }
 
     @Test(arguments: [false, true]) func anEmptyQueueNeedsNoConsumer(isPull: Bool) throws {
         let arn = try subscribe(isPull: isPull)
         scene.wait(30 * 60)
-        #expect(try scene.notices() == [] && health.status(ofSubscriber: arn) == nil)
+        #expect(try notices() == [] && health.status(ofSubscriber: arn) == nil)
     }
 
     @Test func theOwnerHearsOnceOfAHoldAndHowToEndIt() throws {
