@@ -169,7 +169,9 @@ final class SubscriptionView {
             guard let state = record["state"]?.string else { continue }
             // A pause ends the failures of the receiver, but its record learns that only at its next review.
             if state == "failing", output["isPaused"] == true, record["kind"] != "subscription" { continue }
-            findings.append((state, state == "failing" ? record["failure"]?.object?["message"]?.string : nil))
+            let failure: JSONObject? = state == "failing" ? record["failure"]?.object : nil
+            let isUnattended: Bool = failure?["code"]?.string == DeliveryFailure.noConsumerCode
+            findings.append((isUnattended ? "unattended" : state, failure?["message"]?.string))
         }
         if output["brokenFields"] != nil { findings.append(("broken", nil)) }
         let rank: (Finding) -> Int = { Self.verdicts.firstIndex(of: $0.verdict) ?? -1 }

@@ -139,7 +139,7 @@ def test_lag_pause_rewind_and_deletion_are_the_consumers(node):
     assert "Consumers get no further events" in scene.run("pause", "billing")
     assert "busbar subscription resume billing" in scene.export(status=1)
     assert "It stays paused" in scene.run("rewind", "billing", "--to", f"{2:020}")
-    scene.team("RewindSubscriber", error="99", subscriber="billing", sequence=99)
+    scene.team("RewindSubscriber", error="must be from 1", subscriber="billing", sequence=99)
     assert "has 9 unread events" in scene.run("delete", "billing", status=64)
     scene.run("resume", "billing")
     scene.export()

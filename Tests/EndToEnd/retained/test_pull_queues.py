@@ -239,9 +239,11 @@ def test_receipts_outlast_the_move_of_either_account(workspace):
 
 
 @pytest.mark.long
-@pytest.mark.deadline(10_800)
+@pytest.mark.release_build
+@pytest.mark.deadline(1_800)
 def test_four_workers_drain_a_million_events_through_failovers(workspace):
-    workspace.script("pull_backlog.py", os.environ.get("BUSBAR_PULL_EVENTS", "1000000"))
+    events = os.environ.get("BUSBAR_PULL_EVENTS", "1000000")
+    workspace.script("pull_backlog.py", events, BUSBAR_BINARY=os.environ["BUSBAR_RELEASE_BINARY"])
 
 
 @pytest.mark.long
