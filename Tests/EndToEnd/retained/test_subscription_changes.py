@@ -118,7 +118,8 @@ def test_hidden_fields_add_up_and_a_gain_needs_consent():
     assert received() == {"id": 1, "items": [{"card": "c"}]}
     allow("--hide", "detail.items.*.card")
     assert "no longer subject to the hiding of detail.items.*.card" in allow("--unhide", "detail.items.card", status=64)
-    assert "card" not in allow("--unhide", "detail.items.card", "--yes").split("It gets")[1]
+    summary = allow("--unhide", "detail.items.card", "--yes").split("It gets")[1].split("It subscribes")[0]
+    assert "detail.items.sku" in summary and "card" not in summary
 
 
 @pytest.mark.parametrize("kind", ["retained", "classic"])
