@@ -17,7 +17,7 @@ import Testing
 /// What a subscriber's account and the owner of its bus hear when nobody reads.
 @Suite struct AbsentConsumerTests {
     private final class Seen {
-        var ids: Set<String> = []
+        var bodies: Set<String> = []
     }
 
     private let scene: SubscriberScene
@@ -42,11 +42,11 @@ import Testing
 
     private func notices() throws -> [String] { try notices(of: RouterScene.b).map(\.type) }
 
-    /// The new ones. A crash can make a received message visible again, while a repeated notice would have another ID.
+    /// The new ones. A crash can make a received message visible again, while a repeated notice would have another time.
     private func notices(of account: AccountID) throws -> [(type: String, detail: JSONObject)] {
         try scene.node.bodies("notices", of: account).compactMap { body -> (type: String, detail: JSONObject)? in
+            guard seen.bodies.insert(body).inserted else { return nil }
             let event = try JSONValue(parsing: body).object
-            guard seen.ids.insert(event?["id"]?.string ?? "").inserted else { return nil }
             return (event?["detail-type"]?.string ?? "", event?["detail"]?.object ?? [:])
         }
     }
