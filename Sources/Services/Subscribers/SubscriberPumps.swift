@@ -110,7 +110,10 @@ final class SubscriberPumps: DurableService {
         let feed: FeedStatus? = pump.owner.status
         let isCurrent: Bool = pump.owner.reported == progress.position
         let next: UInt64 = isCurrent ? feed?.position.next ?? 0 : progress.position.next
-        let events: UInt64? = feed.map { _ in progress.hasEnded ? 0 : pump.owner.head - min(pump.owner.head, next) }
+        // The consumers of a pull queue can be far ahead of a position that one message holds.
+        let ahead: Int = pump.pull == nil ? 0 : progress.done.ranges.reduce(0) { $0 + $1.count }
+        let ended: UInt64 = min(pump.owner.head, next + UInt64(ahead))
+        let events: UInt64? = feed.map { _ in progress.hasEnded ? 0 : pump.owner.head - ended }
         let age: Duration? = feed?.oldestTime.map { max(.zero, host.clock.wall - $0) }
         return SubscriberStatus(
             position: progress.position,

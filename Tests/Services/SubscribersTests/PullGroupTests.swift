@@ -1,5 +1,6 @@
 import Accounting
 import Assembly
+import BusFeeds
 import EventModel
 import MemoryPorts
 import Queues
@@ -50,6 +51,32 @@ import Testing
         #expect(try (1..<201).contains(pull.rows()))
         try pull.delete(stuck)
         #expect(try pull.drain(20) == (2...600).filter { $0 % 3 == 1 })
+    }
+
+    @Test func theLagLeavesOutWhatHasOvertakenAStuckGroup() throws {
+        try scene.publish(9, groups: 3)
+        let stuck = try pull.receive(1, hiding: 600)
+        #expect(try pull.drain().count == 6 && scene.status(pull.subscriber).lagEvents == 3)
+        try pull.delete(stuck)
+        #expect(try pull.drain() == [4, 7] && scene.status(pull.subscriber).lagEvents == 0)
+    }
+
+    @Test(arguments: 0..<12) func aWiderFilterKeepsTheOrderOfEachGroup(seed: Int) throws {
+        var generator = SeededGenerator(seed: UInt64(seed))
+        let matched = [1] + (2...18).filter { _ in Bool.random(using: &generator) }
+        try scene.update(pull.subscriber) { $0.filter = FeedFilter(data: #"{"n":\#(matched)}"#) }
+        try scene.publish(18, groups: 3)
+        let stuck = try pull.receive(1, hiding: 600)
+        var numbers = try stuck.numbers + pull.drain()
+        if seed.isMultiple(of: 2) { scene.node.restart() }
+        try scene.update(pull.subscriber) { $0.filter = FeedFilter() }
+        try pull.delete(stuck)
+        numbers += try pull.drain()
+        #expect(Set(numbers).isSuperset(of: matched) && Set(numbers).count == numbers.count)
+        for group in 0..<3 {
+            let own = numbers.filter { $0 % 3 == group }
+            #expect(own == own.sorted())
+        }
     }
 
     @Test func aFullAccountLetsThePositionWait() throws {

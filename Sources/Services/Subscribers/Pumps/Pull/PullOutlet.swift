@@ -277,6 +277,7 @@ extension PullOutlet: QueueView {
             return completion(.success([]))
         }
         filler.remove(events)
+        if let last = events.last, last.group != nil { reader.position.window.finishUnmatched(before: last.sequence) }
         filler.isStarved = false
         filler.noteDelivered(events)
         let messages: [ReceivedQueueMessage] = events.map { event in

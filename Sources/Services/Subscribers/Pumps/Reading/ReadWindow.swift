@@ -104,6 +104,17 @@ struct ReadWindow {
         _ = remove(refs)
     }
 
+    /// Ends the unmatched sequences before an event that overtakes others. A wider filter or grant would deliver them out of order.
+    mutating func finishUnmatched(before sequence: UInt64) {
+        let passed: [UInt64: Entry] = entries.filter {
+            $0.value.sequences.count > 1 && $0.value.sequences.lowerBound < sequence
+        }
+        for (ref, entry) in passed {
+            progress.finish(entry.sequences.dropFirst())
+            entries[ref]?.sequences = entry.sequences.prefix(1)
+        }
+    }
+
     mutating func forgetRefs() { formerRefs = [:] }
 
     /// Removes deliveries, and returns their sequences of the log in few ranges.
