@@ -78,7 +78,8 @@ struct LetterWalk {
                 throw ValidationError("There is no dead-letter queue \(name). Did you mean \(near)?")
             }
             let way = "`busbar dlq list` shows the dead-letter queues"
-            throw ValidationError("There is no dead-letter queue \(name): \(way). \(functionAdvice)")
+            let queueAdvice: String = "For the queue of a RedrivePolicy, use `aws sqs start-message-move-task`."
+            throw ValidationError("There is no dead-letter queue \(name): \(way). \(queueAdvice) \(functionAdvice)")
         }
         guard found.count == 1 else {
             let names = found.prefix(5).joined(separator: ", ")

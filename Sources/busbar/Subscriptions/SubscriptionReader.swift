@@ -24,8 +24,8 @@ struct SubscriptionReader {
     }
 
     static let defaultVisibilityTimeout: Int = 30
-    /// How long a refusal may last, since a permission that was just given takes some seconds to arrive.
-    private static let grace: Duration = .seconds(5)
+    /// How long a refusal may last. A subscriber that was refused asks again within ten seconds, and only then learns of a new permission.
+    private static let grace: Duration = .seconds(12)
 
     private let source: Source
     private var output: LineOutput
