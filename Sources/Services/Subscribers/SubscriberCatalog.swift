@@ -37,7 +37,10 @@ package final class SubscriberCatalog {
             return record(subscriber)?.bus == bus || changing.contains(ResourceKey(subscriber))
                 || table.hasUndecodableRow(of: subscriber.account, region: subscriber.region)
         }
-        host.catalog = self
+        host.skipBacklog = { [weak self] subscriber, completion in
+            guard let self else { return completion(.failure(.notFound)) }
+            rewind(subscriber, to: .latest, completion: completion)
+        }
         host.onRevoked = { [weak self] in self?.noteRevoked($0) }
         router.durableServices.add(pumps.positions, table, detachments.table, pumps)
         router.roleSources.append { [table] in table.keys(of: $0).compactMap { table[$0]?.role } }

@@ -26,7 +26,10 @@ final class PumpHost {
     var isDraining: Bool = false
     var onRevoked: (SubscriberARN) -> Void = { _ in }
     var onGap: (SubscriberRecord, FeedGap) -> Void = { _, _ in }
-    weak var catalog: SubscriberCatalog?
+    /// Moves a subscriber to the end of its bus.
+    var skipBacklog: (SubscriberARN, @escaping (Result<SubscriberRecord, SubscriberError>) -> Void) -> Void = {
+        $1(.failure(.notFound))
+    }
     /// The outlets by the key of the target revision that they use.
     var readers: [UInt64: Weak] = [:]
     private var unsaved: [StoredPosition] = []

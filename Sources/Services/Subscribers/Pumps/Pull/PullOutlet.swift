@@ -78,8 +78,6 @@ final class PullOutlet {
         host.store.statistics.isFull || host.router.ledger[reader.account].excess(storing: 1) != nil
     }
 
-    // MARK: For the pump
-
     func read() { if !queue.isRemoved, !isReplacingRows { filler.read() } }
 
     /// Drops what was read ahead. Received messages become rows, because they belong to the subscriber whatever happens next.
@@ -161,8 +159,6 @@ final class PullOutlet {
         let first = Array(events.prefix(filler.checkLimit))
         return filler.mayDeliver(first) ? first : []
     }
-
-    // MARK: Receiving
 
     private var mayHandOut: Bool {
         reader.isRunning && reader.pass != .leavingEpoch && !queue.isRemoved && !mover.isEmptying && !received.isFull
@@ -366,8 +362,8 @@ extension PullOutlet: QueueView {
     }
 
     func skipBacklog(completion: @escaping (Result<Void, QueueFault>) -> Void) {
-        guard let catalog = host.catalog, !reader.phase.isClosed else { return completion(.success(())) }
-        catalog.rewind(reader.record.arn, to: .latest) { result in
+        guard !reader.phase.isClosed else { return completion(.success(())) }
+        host.skipBacklog(reader.record.arn) { result in
             switch result {
             // Such a subscriber reads nothing any more.
             case .success, .failure(.revoked), .failure(.notFound): completion(.success(()))

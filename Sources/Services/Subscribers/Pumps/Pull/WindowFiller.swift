@@ -196,8 +196,6 @@ final class WindowFiller {
         return attempt
     }
 
-    // MARK: Reading
-
     private var needsPage: Bool {
         if received.hasRestored { return true }
         guard let limit = demand?.limit, position.window.count - ahead.count - received.count < Self.mostUnfit else {

@@ -126,8 +126,6 @@ final class FeedReader {
         pass = .continuous
     }
 
-    // MARK: Requests
-
     func beginRequest() { requests += 1 }
 
     func endRequest() {
@@ -202,8 +200,6 @@ final class FeedReader {
         owner.note(refusal, now: host.clock.now, jitter: jitter)
         if refusal.code == .revoked, host.isServing { host.onRevoked(record.arn) }
     }
-
-    // MARK: Reads
 
     /// Notes that events have left the window without having ended.
     func noteHoles() { if pass != .leavingEpoch { pass = .hasHoles } }
