@@ -44,7 +44,7 @@ final class PullConsumers {
 
     private var ledger: PullLedger { checker.ledger }
 
-    private var now: PullLedger.Moment { ledger.moment(at: world.elapsed, life: cells.lives(of: queue.account)) }
+    private var now: PullLedger.Moment { ledger.moment(at: world.steadyElapsed, life: cells.lives(of: queue.account)) }
 
     func tick(isActive: Bool) {
         self.isActive = isActive
@@ -208,4 +208,9 @@ final class PullConsumers {
             if let counts { checker.counted(messages: counts.visible + counts.inFlight + counts.delayed) }
         }
     }
+}
+
+extension World {
+    /// The time of the checks of pull queues. A visibility timeout ends earlier by each step that a steady clock follows.
+    var steadyElapsed: Duration { machines.reduce(elapsed) { $0 + $1.steadyClockGain } }
 }

@@ -46,7 +46,7 @@ final class SimulatedSubscriber {
     var isSettled: Bool { change == nil }
     var isBeingRevoked: Bool { change == .revoke }
 
-    func isWithdrawn() { checker.stopped(index, by: .withdrawn, at: cells.world.elapsed) }
+    func isWithdrawn() { checker.stopped(index, by: .withdrawn, at: cells.world.steadyElapsed) }
 
     func willBeAllowed() { checker.willEnd(.withdrawn, of: index) }
 
@@ -105,14 +105,14 @@ final class SimulatedSubscriber {
             let input: JSONObject = ["SubscriberArn": name, "State": change == .pause ? "STOPPED" : "RUNNING"]
             call("eventbridgev2:UpdateSubscriber", input, by: terms.account) { [self] _ in
                 isPaused = change == .pause
-                if isPaused { checker.stopped(index, by: .paused, at: cells.world.elapsed) }
+                if isPaused { checker.stopped(index, by: .paused, at: cells.world.steadyElapsed) }
             }
         case .rewind: rewind(completion: completion)
         case .revoke:
             hasEnded = true
             checker.release(index)
             call("eventbridgev2:RevokeResource", ["Arn": name], by: cells.owner) { [self] _ in
-                checker.stopped(index, by: .revoked, at: cells.world.elapsed)
+                checker.stopped(index, by: .revoked, at: cells.world.steadyElapsed)
             }
         }
     }

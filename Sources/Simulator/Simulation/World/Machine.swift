@@ -71,10 +71,16 @@ public final class Machine: ClockPort {
 
     /// How far the clock is ahead of the true time.
     public var clockOffset: Duration = .zero {
-        didSet { clockGain += max(.zero, clockOffset - oldValue) }
+        didSet {
+            let gain: Duration = max(.zero, clockOffset - oldValue)
+            clockGain += gain
+            if gain < .seconds(1) { steadyClockGain += gain }
+        }
     }
     /// The sum of the steps by which the clock was set forward.
     public private(set) var clockGain: Duration = .zero
+    /// The part of ``clockGain`` that a steady clock follows, because it takes the steps for corrections.
+    private(set) var steadyClockGain: Duration = .zero
     /// How much faster than the true time the clock runs, in millionths.
     public var clockDrift = 0.0 {
         didSet { rebaseClock(previousDrift: oldValue) }
